@@ -24,12 +24,16 @@ pub(crate) async fn create(
     is_generated: bool,
 ) -> Result<DlqReplay, ActionError> {
     // A replay of a missing pipeline would wait a minute before it fails. The user may have no right to read pipelines.
-    let pipeline = cluster.api::<RetryPipeline>().get_metadata(&replay.spec.pipeline_ref.name).await;
-    if let Err(missing) = pipeline
-        && matches!(&missing, kube::Error::Api(status) if status.code == 404)
-    {
-        return Err(explain_pipeline(cluster, &replay.spec.pipeline_ref.name, missing).await);
+    match cluster.api::<RetryPipeline>().get(&replay.spec.pipeline_ref.name).await {
+        Ok(pipeline) => replay
+            .spec
+            .derive_discard_rate(Some(pipeline.spec.replay_policy.unwrap_or_default().resolved().max_rate)),
+        Err(missing) if matches!(&missing, kube::Error::Api(status) if status.code == 404) => {
+            return Err(explain_pipeline(cluster, &replay.spec.pipeline_ref.name, missing).await);
+        }
+        Err(error) => tracing::debug!(%error, "the pipeline can't be read"),
     }
+    replay.spec.derive_batch_and_window();
     // Required if no admission policy sets it. A policy sets the same name.
     replay.spec.requested_by = Some(cluster.own_name().await?);
     let api = cluster.api::<DlqReplay>();

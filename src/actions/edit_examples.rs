@@ -154,7 +154,7 @@ impl MessageVisitor for EditExampleScan {
         let fingerprint = Fingerprint::of(&message);
         self.selection.queues().remove_foreign_headers(&mut message);
         if !death::is_after(&message, self.fence.time)
-            && self.selection.select_next(&message, fingerprint, self.fence) == SelectionAnswer::Yes
+            && self.selection.select_next(&message, || fingerprint, self.fence) == SelectionAnswer::Yes
             && !self.selection.criteria().leaves_superseded(&message)
         {
             self.collector.add(&message, fingerprint);

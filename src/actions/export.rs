@@ -174,7 +174,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
             return;
         }
         let fingerprint = Fingerprint::of(&message);
-        let answer = self.selection.select_next(&selected, fingerprint, self.fence);
+        let answer = self.selection.select_next(&selected, || fingerprint, self.fence);
         let context = self.selection.failure_context();
         if let Some(search) = self.search.as_ref().filter(|_| !is_full)
             && matches!(answer, SelectionAnswer::Yes | SelectionAnswer::Unjudged(_))

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use redrive_replay::engine::Tag;
 
-/// The current channel of a pass, with a `T` for each unacknowledged message. The engine leaves a channel only when all
-/// its messages stay, so earlier channels get no acknowledgements.
+/// The current channel of a pass and the previous one, with a `T` for each unacknowledged message. Earlier channels get
+/// no acknowledgements.
 pub(super) struct EmulatedChannel<T> {
     last: Tag,
     prefetch: u16,
     unacknowledged: BTreeMap<u64, T>,
+    previous: BTreeMap<u64, T>,
 }
 
 impl<T> Default for EmulatedChannel<T> {
@@ -19,8 +20,17 @@ impl<T> Default for EmulatedChannel<T> {
 }
 
 impl<T> EmulatedChannel<T> {
-    pub(super) fn new(pass: u32, channel: u16, prefetch: u16) -> Self {
-        Self { last: Tag { pass, channel, number: 0 }, prefetch, unacknowledged: BTreeMap::new() }
+    fn new(pass: u32, channel: u16, prefetch: u16) -> Self {
+        Self {
+            last: Tag { pass, channel, number: 0 },
+            prefetch,
+            unacknowledged: BTreeMap::new(),
+            previous: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn open_next(&mut self, pass: u32, channel: u16, prefetch: u16) {
+        self.previous = std::mem::replace(self, Self::new(pass, channel, prefetch)).unacknowledged;
     }
 
     /// How many more messages may be delivered.
@@ -47,8 +57,15 @@ impl<T> EmulatedChannel<T> {
         number: u64,
         multiple: bool,
     ) -> impl Iterator<Item = T> {
-        let is_current = channel == self.last.channel;
+        let open = match self.last.channel.checked_sub(channel) {
+            Some(0) => Some(&mut self.unacknowledged),
+            Some(1) => Some(&mut self.previous),
+            _ => None,
+        };
         let numbers = if multiple { 0 } else { number }..=number;
-        self.unacknowledged.extract_if(numbers, move |_, _| is_current).map(|(_, message)| message)
+        open.map(|open| open.extract_if(numbers, |_, _| true))
+            .into_iter()
+            .flatten()
+            .map(|(_, message)| message)
     }
 }

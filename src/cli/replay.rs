@@ -177,7 +177,7 @@ pub(super) struct ReplayArguments {
     #[command(flatten)]
     edit: EditArguments,
 
-    /// Maximum messages per second. Default: 10.
+    /// Maximum messages per second. Default: 10, or for a discard the highest allowed rate.
     #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
     rate: Option<i32>,
 
@@ -187,7 +187,7 @@ pub(super) struct ReplayArguments {
     #[arg(conflicts_with_all = ["stop_on_return_percent", "sample", "min_returns", "canary_messages", "canary_after", "canary_tries"])]
     adaptive: bool,
 
-    /// Messages between two pauses. Default: 50.
+    /// Messages between two pauses. Default: a tenth of --rate, from 50 to 2000; with --pause, 50.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
     batch: Option<i32>,
 
@@ -213,7 +213,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "FACTOR", default_value_t = 2, requires = "ramp_from", value_parser = clap::value_parser!(i32).range(2..=100), help_heading = "Pace")]
     ramp_factor: i32,
 
-    /// Maximum messages in flight. A crash duplicates at most this many. Default: 500.
+    /// Maximum messages in flight. A crash duplicates at most this many. Default: a tenth of --rate, from 500 to 2000.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=10_000), help_heading = "Pace")]
     window: Option<i32>,
 

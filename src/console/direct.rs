@@ -173,7 +173,7 @@ impl ConsoleReplay {
             ..ConsoleReplayState::default()
         };
         if let Some(refusal) = direct.refusal() {
-            let leaves_all = refusal == PlanRefusal::Empty && direct.in_queue > 0;
+            let leaves_all = refusal == PlanRefusal::Empty && direct.may_have_messages;
             let words = source.capabilities().words;
             let advice = if leaves_all {
                 &format!(": the page of the {} shows their causes", words.queue)

@@ -11,11 +11,12 @@ use redrive_replay::words::BrokerWords;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::files::open_durable;
-use super::saved_messages::{SavedMessageIndex, SavedMessages, SelectedMessages};
+use super::draft::FinishedDraft;
+use super::files::{create_new, link_unnamed, open_durable, sync_directory_entry};
+use super::saved_messages::SavedMessages;
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
 use crate::api::ReplayOperation;
-use crate::replay_worker::audit::GrowingArchive;
+use crate::replay_worker::audit::{AuditFile, GrowingArchive};
 
 #[derive(Clone)]
 pub(super) enum PartArchive {
@@ -30,37 +31,62 @@ pub(super) enum PartArchive {
 #[derive(Clone)]
 pub(super) struct Archive {
     path: PathBuf,
-    index: Arc<SavedMessageIndex>,
+    messages: Arc<SavedMessages>,
 }
 
 impl Archive {
-    /// Writes and syncs a new file. An error leaves no file.
+    /// Writes and syncs a new file. A draft with exactly the planned messages becomes that file. An error leaves no file.
     fn create(
         path: PathBuf,
-        messages: &SelectedMessages,
-        marker: Option<&UnfinishedDiscard>,
+        draft: &FinishedDraft,
+        planned: impl Iterator<Item = Fingerprint> + Clone,
+        marker: &UnfinishedDiscard,
         stop: &CancellationToken,
     ) -> io::Result<Self> {
-        let file = open_durable(&path, true)?;
-        messages.export_to(&file, marker, stop).inspect_err(|_| drop(fs::remove_file(&path)))?;
-        Ok(Self { path, index: messages.to_index() })
+        let is_linked = draft.messages.count() > 0
+            && draft.messages.has_exactly(planned.clone())
+            && link_unnamed(&draft.file, &path)
+                .inspect_err(|error| tracing::debug!(%error, "the draft of the archive is copied"))
+                .is_ok();
+        let file = if is_linked { &draft.file } else { &create_new(&path)? };
+        let write = || {
+            let messages = match is_linked {
+                true => draft.messages.clone(),
+                false => Arc::new(draft.messages.copy(&draft.file, planned.clone().collect(), file, stop)?),
+            };
+            if messages.count() < planned.count() as u64 {
+                return Err(io::Error::other("the dead letters have changed during the plan, so plan again"));
+            }
+            messages.end_export(file, Some(marker))?;
+            sync_directory_entry(&path)?;
+            Ok(messages)
+        };
+        let messages = write().inspect_err(|_| drop(fs::remove_file(&path)))?;
+        Ok(Self { path, messages })
     }
 
     /// Keeps one line for each audit record, so that a restore does not duplicate the other messages. A message is
     /// recorded before it is `removed`. The file is unchanged after an error. Returns the number of lines.
-    fn reduce(&self, recorded: Vec<Fingerprint>, removed: u64) -> io::Result<u64> {
-        let file = Arc::new(File::open(&self.path)?);
-        let kept = SavedMessages { file, index: self.index.clone(), has_line_ends: true }.select(recorded);
-        if kept.count() < removed {
-            return Err(io::Error::other("it does not match the audit records"));
+    fn reduce(&self, recorded: impl FnOnce() -> Vec<Fingerprint>, removed: u64) -> io::Result<u64> {
+        let file = File::options().read(true).write(true).open(&self.path)?;
+        if removed > 0 && removed == self.messages.count() {
+            return self.messages.end_export(&file, None).map(|()| removed);
         }
-        if kept.count() == 0 {
-            return fs::remove_file(&self.path).map(|()| 0);
+        let reduced_path = self.path.with_added_extension("new");
+        let reduced = create_new(&reduced_path)?;
+        let replace = || {
+            let kept = self.messages.copy(&file, recorded(), &reduced, &CancellationToken::new())?;
+            if kept.count() < removed {
+                return Err(io::Error::other("it does not match the audit records"));
+            }
+            kept.end_export(&reduced, None)?;
+            fs::rename(&reduced_path, &self.path).map(|()| kept.count())
+        };
+        let kept = replace().inspect_err(|_| drop(fs::remove_file(&reduced_path)))?;
+        if kept == 0 {
+            fs::remove_file(&self.path)?;
         }
-        let reduced =
-            Self::create(self.path.with_added_extension("new"), &kept, None, &CancellationToken::new())?;
-        fs::rename(&reduced.path, &self.path).inspect_err(|_| drop(fs::remove_file(&reduced.path)))?;
-        Ok(kept.count())
+        Ok(kept)
     }
 }
 
@@ -77,9 +103,11 @@ impl DirectReplay {
             .draft
             .take()
             .unwrap_or_else(|| Err(io::Error::other(format!("the plan has saved no {}", words.messages))));
-        let draft = draft.map_err(|source| DirectReplayError::Archive { path: first.to_owned(), source })?;
+        let draft = draft
+            .map(Arc::new)
+            .map_err(|source| DirectReplayError::Archive { path: first.to_owned(), source })?;
         for (path, part) in self.archives(first).into_iter().zip(&mut self.parts) {
-            let written = part.write_archive(&draft, path.clone(), audit, stop.clone(), words).await;
+            let written = part.write_archive(draft.clone(), path.clone(), audit, stop.clone()).await;
             part.archive = Some(written.map_err(|source| DirectReplayError::Archive { path, source })?);
         }
         Ok(())
@@ -89,27 +117,20 @@ impl DirectReplay {
 impl DirectReplayPart {
     async fn write_archive(
         &self,
-        draft: &SavedMessages,
+        draft: Arc<FinishedDraft>,
         path: PathBuf,
         audit: &Path,
         stop: CancellationToken,
-        words: BrokerWords,
     ) -> io::Result<PartArchive> {
         if self.plan.shown.moves_groups() {
             let writer = Arc::new(GrowingArchive::new(open_durable(&path, true)?, &self.run));
             return Ok(PartArchive::Growing { path, writer });
         }
-        let planned = || self.plan.messages.iter().flat_map(|all| all.within(self.run.limits.messages));
-        let messages = draft.select(planned());
-        if messages.count() < planned().count() as u64 {
-            return Err(io::Error::other(format!(
-                "the {} has changed during the plan, so plan again",
-                words.queue
-            )));
-        }
+        let planned = self.plan.messages.clone().unwrap_or_default();
+        let limit = self.run.limits.messages;
         let audit_file = path::absolute(audit)?.display().to_string();
         let marker = UnfinishedDiscard { uid: self.run.rewriting.run.clone(), audit_file };
-        spawn_blocking(move || Archive::create(path, &messages, Some(&marker), &stop))
+        spawn_blocking(move || Archive::create(path, &draft, planned.within(limit), &marker, &stop))
             .await?
             .map(PartArchive::Planned)
     }
@@ -124,7 +145,7 @@ impl DirectReplayPart {
     /// Reduces the archive to the messages that have left the queue. Returns a clause to append to the result message.
     pub(super) async fn finish_archive(
         &self,
-        recorded: Vec<Fingerprint>,
+        audit_file: Arc<AuditFile>,
         removed: u64,
         words: BrokerWords,
     ) -> String {
@@ -132,9 +153,9 @@ impl DirectReplayPart {
             self.remove_unused_archive();
         }
         let Some(PartArchive::Planned(archive)) = self.archive.clone() else { return String::new() };
-        let planned = archive.index.count();
+        let planned = archive.messages.count();
         let gone = ReplayOperation::of(&self.run).participle(words);
-        let reduced = spawn_blocking(move || archive.reduce(recorded, removed)).await;
+        let reduced = spawn_blocking(move || archive.reduce(|| audit_file.recorded(), removed)).await;
         match reduced.unwrap_or_else(|error| Err(error.into())) {
             Ok(kept) if kept == 0 || removed == planned => String::new(),
             Ok(kept) if kept == removed => {
@@ -168,24 +189,64 @@ impl DirectReplayPart {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::MetadataExt;
+
+    use super::super::files::create_unnamed;
     use super::super::saved_messages::SavedMessageWriter;
     use super::*;
 
-    /// Its second message has the fingerprint 2, and the other three have 1. The draft has further messages.
-    fn unfinished_archive(directory: &Path) -> Archive {
-        let mut draft = SavedMessageWriter::temporary(directory).unwrap();
-        for (number, fingerprint) in [1, 2, 1, 1].into_iter().enumerate() {
-            draft.add(Fingerprint(9), br#"{"body":"of another part"}"#).unwrap();
-            draft.add(Fingerprint(fingerprint), format!(r#"{{"body":{number}}}"#).as_bytes()).unwrap();
+    /// Each body is the position of its message.
+    fn draft(directory: &Path, fingerprints: &[u64]) -> FinishedDraft {
+        let mut writer = SavedMessageWriter::new(create_unnamed(directory).unwrap());
+        for (position, fingerprint) in fingerprints.iter().enumerate() {
+            writer.add(Fingerprint(*fingerprint), format!(r#"{{"body":{position}"#).as_bytes()).unwrap();
         }
+        let (file, messages) = writer.finish().unwrap();
+        FinishedDraft { file, messages: Arc::new(messages) }
+    }
+
+    fn create(directory: &Path, draft: &FinishedDraft, planned: &[u64]) -> io::Result<Archive> {
         let marker = UnfinishedDiscard { uid: "u1".to_owned(), audit_file: "audit".to_owned() };
         Archive::create(
             directory.join("archive"),
-            &draft.finish().unwrap().select([1, 1, 1, 2].map(Fingerprint)),
-            Some(&marker),
+            draft,
+            planned.iter().copied().map(Fingerprint),
+            &marker,
             &CancellationToken::new(),
         )
-        .unwrap()
+    }
+
+    /// The messages with the fingerprint 9 belong to another part.
+    fn unfinished_archive(directory: &Path) -> Archive {
+        create(directory, &draft(directory, &[1, 9, 1, 2, 9, 1]), &[1, 1, 1, 2]).unwrap()
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn archive_of_a_complete_replay_is_the_file_of_its_draft() {
+        let directory = tempfile::tempdir().unwrap();
+        let draft = draft(directory.path(), &[1, 2]);
+        let archive = create(directory.path(), &draft, &[1, 2]).unwrap();
+
+        assert_eq!(archive.reduce(Vec::new, 2).unwrap(), 2);
+
+        let file = archive.path.metadata().unwrap();
+        assert_eq!((file.ino(), file.mode() & 0o777), (draft.file.metadata().unwrap().ino(), 0o600));
+        assert_eq!(
+            Vec::from_iter(fs::read_to_string(&archive.path).unwrap().lines()),
+            [r#"{"body":0,"sequence":1,"last":false}"#, r#"{"body":1,"sequence":2,"last":true}"#]
+        );
+    }
+
+    #[test]
+    fn archive_never_replaces_a_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("archive");
+        fs::write(&path, "other").unwrap();
+
+        assert!(create(directory.path(), &draft(directory.path(), &[1]), &[1]).is_err());
+
+        assert_eq!(fs::read_to_string(path).unwrap(), "other");
     }
 
     #[test]
@@ -193,7 +254,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let archive = unfinished_archive(directory.path());
 
-        assert_eq!(archive.reduce(vec![Fingerprint(1); 2], 2).unwrap(), 2);
+        assert_eq!(archive.reduce(|| vec![Fingerprint(1); 2], 2).unwrap(), 2);
 
         assert_eq!(
             Vec::from_iter(fs::read_to_string(&archive.path).unwrap().lines()),
@@ -203,13 +264,13 @@ mod tests {
     }
 
     #[test]
-    fn archive_keeps_all_lines_and_their_markers_if_records_are_missing() {
+    fn archive_keeps_all_lines_and_its_marker_if_records_are_missing() {
         let directory = tempfile::tempdir().unwrap();
         let archive = unfinished_archive(directory.path());
 
-        assert!(archive.reduce(vec![Fingerprint(1); 2], 3).is_err());
+        assert!(archive.reduce(|| vec![Fingerprint(1); 2], 3).is_err());
 
         let marker = r#""unfinishedDiscard":{"uid":"u1","auditFile":"audit"}"#;
-        assert_eq!(fs::read_to_string(&archive.path).unwrap().matches(marker).count(), 4);
+        assert_eq!(fs::read_to_string(&archive.path).unwrap().matches(marker).count(), 1);
     }
 }

@@ -1,5 +1,6 @@
 //! Assigns each selected message to its target queue.
 
+use std::cell::OnceCell;
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -262,14 +263,15 @@ impl TargetAssignment {
     }
 
     fn assign(&mut self, message: Message, fingerprint: Fingerprint) {
-        let recorded = self.selection.failure_context().return_queue(&message);
+        let context = self.selection.failure_context();
+        let last = Failure::read(&message, context).queue;
+        let recorded = context.return_queue_after(&message, last.clone());
         let failed_in = recorded
             .clone()
             .or_else(|| self.selection.assumed_source(&message))
             .filter(|queue| self.may_exist(queue));
         self.work_queues.insert(failed_in.clone());
         // A queue in which the message has only expired can belong to a pipeline too.
-        let last = Failure::read(&message, self.selection.failure_context()).queue;
         let last = last.filter(|queue| self.may_exist(queue));
         self.work_queues.extend(last.map(Some));
         let collected = self.selection.queues().collected_route(&message);
@@ -406,9 +408,13 @@ impl TargetAssignment {
 
 impl MessageVisitor for TargetAssignment {
     fn visit(&mut self, message: Message) {
-        let fingerprint = Fingerprint::of(&message);
+        let known = OnceCell::new();
+        let fingerprint = || *known.get_or_init(|| Fingerprint::of(&message));
         match self.selection.select_next(&message, fingerprint, self.fence) {
-            SelectionAnswer::Yes => return self.assign(message, fingerprint),
+            SelectionAnswer::Yes => {
+                let fingerprint = fingerprint();
+                return self.assign(message, fingerprint);
+            }
             SelectionAnswer::Unjudged(UnjudgedBy::Age)
                 if BrokerView::of(&message.properties).sent_at().is_some() =>
             {

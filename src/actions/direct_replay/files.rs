@@ -1,15 +1,16 @@
 //! The audit file and the archives of a replay without a cluster. Only their owner can read them.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, Permissions};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use rustix::fs::{AtFlags, CWD, linkat};
 
 use super::DirectReplay;
-use super::saved_messages::SavedMessageWriter;
 use crate::actions::create::generated_name;
 
 /// The name identifies a replay's files and the messages that fail again. No cluster refuses a duplicate, so the time
@@ -23,8 +24,28 @@ pub(super) fn replay_name(queue: &str, now: Timestamp) -> String {
 pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
     let file = OpenOptions::new().append(true).create(true).create_new(must_be_new).mode(0o600).open(path)?;
     file.sync_all()?;
-    File::open(path::absolute(path)?.parent().unwrap_or(path))?.sync_all()?;
+    sync_directory_entry(path)?;
     Ok(Arc::new(file))
+}
+
+pub(super) fn sync_directory_entry(path: &Path) -> io::Result<()> {
+    File::open(path::absolute(path)?.parent().unwrap_or(path))?.sync_all()
+}
+
+pub(super) fn create_new(path: &Path) -> io::Result<File> {
+    OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)
+}
+
+/// A file without a name, which the system deletes even if the process is killed.
+pub(super) fn create_unnamed(directory: &Path) -> io::Result<File> {
+    // The parent of a bare file name is the empty path, which can't be opened.
+    tempfile::tempfile_in(directory.join("."))
+}
+
+/// Gives a file from [`create_unnamed`] a name that does not exist yet. That needs a file system with `O_TMPFILE`.
+pub(super) fn link_unnamed(file: &File, path: &Path) -> io::Result<()> {
+    file.set_permissions(Permissions::from_mode(0o600))?;
+    Ok(linkat(CWD, format!("/proc/self/fd/{}", file.as_raw_fd()), CWD, path, AtFlags::SYMLINK_FOLLOW)?)
 }
 
 /// Fails if [`open_durable`] would, without creating the file.
@@ -32,7 +53,7 @@ pub(super) fn check_writable(path: &Path) -> io::Result<()> {
     if path.exists() {
         return open_durable(path, false).map(drop);
     }
-    SavedMessageWriter::temporary(path.parent().unwrap_or(path)).map(drop)
+    create_unnamed(path.parent().unwrap_or(path)).map(drop)
 }
 
 impl DirectReplay {

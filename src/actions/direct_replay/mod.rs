@@ -28,8 +28,8 @@ use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use self::archive::PartArchive;
+use self::draft::FinishedDraft;
 pub(crate) use self::run::PartObserver;
-use self::saved_messages::SavedMessages;
 pub(crate) use self::unplanned::UnplannedMessages;
 use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
@@ -64,7 +64,7 @@ impl From<BrokerError> for DirectReplayError {
 pub(crate) struct DirectReplay {
     pub(crate) name: String,
     pub(crate) parts: Vec<DirectReplayPart>,
-    pub(crate) in_queue: u64,
+    pub(crate) may_have_messages: bool,
     pub(crate) unplanned: UnplannedMessages,
     pub(crate) routes: QueueRoutes,
     pub(crate) may_discard_retries: bool,
@@ -74,7 +74,7 @@ pub(crate) struct DirectReplay {
     pub(crate) listing: Option<PlanListing>,
     broker: Arc<dyn Broker>,
     /// The selected messages, until they are in the archives. `None` if no archive is wanted.
-    draft: Option<io::Result<SavedMessages>>,
+    draft: Option<io::Result<FinishedDraft>>,
 }
 
 /// The messages for one target.

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::inspection::coverage::ReadCoverage;
-use redrive_replay::plan::messages::MAX_LOCAL_TOPIC_PLAN;
+use redrive_replay::plan::messages::MAX_LOCAL_PLAN;
 use redrive_replay::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::setting_names::SettingNames;
@@ -35,6 +35,7 @@ use crate::brokers::interface::{
 use crate::replay_worker::clock;
 use crate::replay_worker::plan::{
     CountedSelection, INCOMPLETE_READ_CHECK, NewPlan, build_counter, complete_plan, make_plan, plan_time,
+    seek_selection,
 };
 
 const TARGET_MISSING_CHECK: &str = "TargetMissing";
@@ -50,7 +51,9 @@ impl DirectReplay {
         archive_directory: Option<&Path>,
         stop: &CancellationToken,
     ) -> Result<Self, DirectReplayError> {
-        let spec = &Box::pin(target::resolve(spec.clone(), &*broker, names)).await?;
+        let spec = &mut Box::pin(target::resolve(spec.clone(), &*broker, names)).await?;
+        spec.derive_discard_rate(None);
+        spec.derive_batch_and_window();
         let name = replay_name(&queue.name, clock::now());
         let reader = ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader };
         let readable = ReadableQueue { lock_policy: LockPolicy::Required, reader, ..queue.clone() };
@@ -64,6 +67,7 @@ impl DirectReplay {
             return Err(InvalidRun::WithoutPipeline { problems, names }.into());
         }
         let open = readable.open(&*broker, "redrive plan of a replay", stop).await?;
+        let named = seek_selection(&*open, &whole);
         let plan = async {
             let planner = PartPlanner {
                 name,
@@ -76,7 +80,9 @@ impl DirectReplay {
                 made: plan_time(clock::now()),
             };
             let draft = archive_directory.map(ArchiveDraft::create);
-            Arc::new(planner).plan(&*open, broker.clone(), whole, draft, stop).await
+            Arc::new(planner)
+                .plan(named.as_deref().unwrap_or(&*open), broker.clone(), whole, draft, stop)
+                .await
         };
         let planned = Box::pin(plan).await;
         open.close().await;
@@ -136,8 +142,8 @@ impl PartPlanner {
         let scan_limit = whole.limits.scan;
         let mut assignment = self.clone().start_assignment(whole, open.max_header_size())?;
         assignment.draft = draft;
-        if open.end_offsets().is_some() {
-            assignment.capacity = MAX_LOCAL_TOPIC_PLAN;
+        if !self.broker.has_leased_reads {
+            assignment.capacity = MAX_LOCAL_PLAN;
         }
         let CoveredScan { visitor: mut assignment, coverage, counts } =
             open.scan(scan_limit, stop, assignment).await?;
@@ -175,7 +181,7 @@ impl PartPlanner {
             name: self.name.clone(),
             listing: list_messages(&parts, assignment.first_messages),
             parts,
-            in_queue,
+            may_have_messages: in_queue > 0 || open.is_depth_estimated(),
             unplanned,
             routes: self.surroundings.attribution.queue_routes(),
             may_discard_retries: false,
@@ -237,7 +243,7 @@ impl PartPlanner {
         Ok(assignment)
     }
 
-    /// The settings of a part, which select nothing but fingerprints. The caller adds those.
+    /// The settings of a part, which select by fingerprints. The caller adds those. The ids let a log seek.
     fn part_settings(
         &self,
         spec: &DlqReplaySpec,
@@ -251,12 +257,12 @@ impl PartPlanner {
         if let ReplayTarget::Origin { exchanges } = &mut settings.target {
             *exchanges = self.surroundings.attribution.queue_routes().unroutable_of;
         }
-        let Criteria { mut queues, mut headers, .. } = settings.criteria;
+        let Criteria { mut queues, mut headers, message_ids, .. } = settings.criteria;
         if spec.to() != (ReplayTo::WorkQueue {}) {
             queues = PipelineQueues::default();
         }
         headers.retain(|name, _| name == header::SUPERSEDED);
-        settings.criteria = Criteria { queues, headers, ..Criteria::default() };
+        settings.criteria = Criteria { queues, headers, message_ids, ..Criteria::default() };
         Ok(settings)
     }
 
@@ -338,7 +344,12 @@ impl PartPlanner {
         let check = open.check(run, lacks_exchange).await?;
         if check.facts().replay_exchange != run.replay_exchange {
             tracing::info!("reading the queue again, because its messages can't keep their routing keys");
-            return make_plan(open, run, stop, words).await;
+            let mut run = run.clone();
+            if let Some(planned) = counted.counter.planned_messages(None) {
+                run.criteria.fingerprints = planned.within(None).collect();
+            }
+            drop(counted);
+            return make_plan(open, &run, stop, words).await;
         }
         let counted = (!check.facts().is_refused).then_some(counted);
         complete_plan(open, run, &*check, counted, self.made, words).await

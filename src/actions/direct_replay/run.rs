@@ -158,8 +158,8 @@ impl RunningPart<'_> {
                 break self.store.replay().to_summary(ReplayReason::Failed, &error.to_string());
             }
         };
-        let recorded = self.audit_file.recorded().await;
-        summary.message += &self.part.finish_archive(recorded, summary.replayed.unsigned_abs(), words).await;
+        summary.message +=
+            &self.part.finish_archive(self.audit_file.clone(), summary.replayed.unsigned_abs(), words).await;
         summary
     }
 

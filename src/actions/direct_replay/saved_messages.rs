@@ -1,9 +1,8 @@
 //! Exported messages in a file, with an index by which they are copied without being parsed.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _};
-use std::path::Path;
-use std::sync::Arc;
+use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
+use std::os::unix::fs::FileExt;
 
 use redrive_replay::inspection::export::UnfinishedDiscard;
 use redrive_replay::message::fingerprint::Fingerprint;
@@ -12,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// The keys of an archive's line that change when the archive is reduced.
+/// The keys of a line that depend on its file.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct LineEnd<'a> {
@@ -22,138 +21,113 @@ struct LineEnd<'a> {
     unfinished_discard: Option<&'a UnfinishedDiscard>,
 }
 
-/// The messages of one file, in its order. It has no offsets, so a copy of all messages shares it.
-#[derive(Default)]
-pub(super) struct SavedMessageIndex {
-    fingerprints: Vec<Fingerprint>,
-    /// The length of each JSON object, without its closing brace and without its [`LineEnd`].
-    lengths: Vec<u32>,
+impl LineEnd<'_> {
+    /// The keys after a comma, with the closing brace and the line break.
+    fn to_bytes(&self) -> io::Result<Vec<u8>> {
+        let mut bytes = serde_json::to_vec(self)?;
+        bytes[0] = b',';
+        bytes.push(b'\n');
+        Ok(bytes)
+    }
 }
 
-impl SavedMessageIndex {
+/// The messages of one file, in its order.
+#[derive(Default)]
+pub(super) struct SavedMessages {
+    fingerprints: Vec<Fingerprint>,
+    /// The length of each line without its [`LineEnd`], and the length of that end.
+    lengths: Vec<u32>,
+    end_lengths: Vec<u8>,
+}
+
+impl SavedMessages {
     pub(super) fn count(&self) -> u64 {
         self.lengths.len() as u64
     }
 
-    fn push(&mut self, fingerprint: Fingerprint, length: u32) {
-        self.fingerprints.push(fingerprint);
-        self.lengths.push(length);
+    pub(super) fn has_exactly(&self, fingerprints: impl Iterator<Item = Fingerprint>) -> bool {
+        fingerprints.eq(self.fingerprints.iter().copied())
     }
-}
 
-#[derive(Clone)]
-pub(super) struct SavedMessages {
-    pub(super) file: Arc<File>,
-    pub(super) index: Arc<SavedMessageIndex>,
-    /// True for an archive. A draft has nothing between its messages.
-    pub(super) has_line_ends: bool,
-}
-
-impl SavedMessages {
-    /// The messages with these fingerprints, each as often as it is listed.
-    pub(super) fn select(&self, fingerprints: impl IntoIterator<Item = Fingerprint>) -> SelectedMessages {
-        let mut wanted = Vec::from_iter(fingerprints);
-        if wanted == self.index.fingerprints {
-            return SelectedMessages { all: self.clone(), is_selected: vec![true; wanted.len()] };
-        }
+    /// Copies the messages with the `wanted` fingerprints to an empty file, each as often as it is listed.
+    pub(super) fn copy(
+        &self,
+        from: &File,
+        mut wanted: Vec<Fingerprint>,
+        to: &File,
+        stop: &CancellationToken,
+    ) -> io::Result<Self> {
+        let mut input = BufReader::with_capacity(BUFFER_BYTES, from);
+        input.rewind()?;
+        let mut output = SavedMessageWriter::new(to.try_clone()?);
         wanted.sort_unstable();
         // At the first entry of each fingerprint: how many of its entries have a message.
         let mut used = vec![0_u32; wanted.len() + 1];
-        let is_selected = Vec::from_iter(self.index.fingerprints.iter().map(|fingerprint| {
-            let first = wanted.partition_point(|other| other < fingerprint);
-            let is_wanted = wanted.get(first + used[first] as usize) == Some(fingerprint);
-            used[first] += u32::from(is_wanted);
-            is_wanted
-        }));
-        SelectedMessages { all: self.clone(), is_selected }
-    }
-}
-
-pub(super) struct SelectedMessages {
-    all: SavedMessages,
-    is_selected: Vec<bool>,
-}
-
-impl SelectedMessages {
-    pub(super) fn count(&self) -> u64 {
-        self.is_selected.iter().filter(|is_selected| **is_selected).count() as u64
-    }
-
-    /// The index of a file with only these messages.
-    pub(super) fn to_index(&self) -> Arc<SavedMessageIndex> {
-        let all = &self.all.index;
-        if self.count() == all.count() {
-            return all.clone();
-        }
-        let mut index = SavedMessageIndex::default();
-        for position in (0..self.is_selected.len()).filter(|position| self.is_selected[*position]) {
-            index.push(all.fingerprints[position], all.lengths[position]);
-        }
-        Arc::new(index)
-    }
-
-    /// Writes the messages to an empty file as a complete export, and syncs it.
-    pub(super) fn export_to(
-        &self,
-        file: &File,
-        marker: Option<&UnfinishedDiscard>,
-        stop: &CancellationToken,
-    ) -> io::Result<()> {
-        let mut input = BufReader::with_capacity(BUFFER_BYTES, &*self.all.file);
-        input.rewind()?;
-        let mut output = BufWriter::with_capacity(BUFFER_BYTES, file);
-        let count = self.count();
-        let mut sequence = 0;
         let mut skipped_bytes = 0;
         let mut line = Vec::new();
-        for (&length, &is_selected) in self.all.index.lengths.iter().zip(&self.is_selected) {
-            if is_selected {
+        for (position, fingerprint) in self.fingerprints.iter().enumerate() {
+            let first = wanted.partition_point(|other| other < fingerprint);
+            if wanted.get(first + used[first] as usize) == Some(fingerprint) {
                 if stop.is_cancelled() {
                     return Err(io::ErrorKind::Interrupted.into());
                 }
+                used[first] += 1;
                 input.seek_relative(std::mem::take(&mut skipped_bytes))?;
-                line.resize(length as usize, 0);
+                line.resize(self.lengths[position] as usize, 0);
                 input.read_exact(&mut line)?;
-                sequence += 1;
-                let end = LineEnd { sequence, last: sequence == count, unfinished_discard: marker };
-                serde_json::to_writer(&mut line, &end)?;
-                // Replaces the opening brace, which joins the two objects.
-                line[length as usize] = b',';
-                line.push(b'\n');
-                output.write_all(&line)?;
+                output.add(*fingerprint, &line)?;
+            } else {
+                skipped_bytes += i64::from(self.lengths[position]);
             }
-            if self.all.has_line_ends {
-                input.skip_until(b'\n')?;
-            } else if !is_selected {
-                skipped_bytes += i64::from(length);
-            }
+            skipped_bytes += i64::from(self.end_lengths[position]);
         }
-        output.flush()?;
+        Ok(output.finish()?.1)
+    }
+
+    /// Makes the file a complete export by replacing the end of its last line, and syncs it.
+    pub(super) fn end_export(&self, file: &File, marker: Option<&UnfinishedDiscard>) -> io::Result<()> {
+        let Some((_, earlier_ends)) = self.end_lengths.split_last() else { return Ok(()) };
+        let start = self
+            .lengths
+            .iter()
+            .copied()
+            .map(u64::from)
+            .chain(earlier_ends.iter().copied().map(u64::from))
+            .sum();
+        let mut end =
+            LineEnd { sequence: self.count(), last: true, unfinished_discard: marker }.to_bytes()?;
+        let length = start + end.len() as u64;
+        // Blanks cover a longer end, so that the file is valid even if it is never truncated.
+        let surplus = file.metadata()?.len().saturating_sub(length);
+        io::repeat(b' ').take(surplus).read_to_end(&mut end)?;
+        file.write_all_at(&end, start)?;
+        file.set_len(length)?;
         file.sync_all()
     }
 }
 
 pub(super) struct SavedMessageWriter {
-    output: BufWriter<Arc<File>>,
-    index: SavedMessageIndex,
+    output: BufWriter<File>,
+    saved: SavedMessages,
 }
 
 impl SavedMessageWriter {
-    /// Writes to a file without a name, which the system deletes even if the process is killed.
-    pub(super) fn temporary(directory: &Path) -> io::Result<Self> {
-        // The parent of a bare file name is the empty path, which can't be opened.
-        let file = Arc::new(tempfile::tempfile_in(directory.join("."))?);
-        Ok(Self { output: BufWriter::with_capacity(BUFFER_BYTES, file), index: SavedMessageIndex::default() })
+    pub(super) fn new(file: File) -> Self {
+        Self { output: BufWriter::with_capacity(BUFFER_BYTES, file), saved: SavedMessages::default() }
     }
 
-    /// `json` is an object in one line, with at least one key.
-    pub(super) fn add(&mut self, fingerprint: Fingerprint, json: &[u8]) -> io::Result<()> {
-        let unclosed = &json[..json.len() - "}".len()];
-        self.index.push(fingerprint, unclosed.len().try_into().map_err(io::Error::other)?);
-        self.output.write_all(unclosed)
+    /// `unclosed` is a JSON object in one line, without its closing brace.
+    pub(super) fn add(&mut self, fingerprint: Fingerprint, unclosed: &[u8]) -> io::Result<()> {
+        let end =
+            LineEnd { sequence: self.saved.count() + 1, last: false, unfinished_discard: None }.to_bytes()?;
+        self.saved.fingerprints.push(fingerprint);
+        self.saved.lengths.push(unclosed.len().try_into().map_err(io::Error::other)?);
+        self.saved.end_lengths.push(end.len().try_into().map_err(io::Error::other)?);
+        self.output.write_all(unclosed)?;
+        self.output.write_all(&end)
     }
 
-    pub(super) fn finish(self) -> io::Result<SavedMessages> {
-        Ok(SavedMessages { file: self.output.into_inner()?, index: self.index.into(), has_line_ends: false })
+    pub(super) fn finish(self) -> io::Result<(File, SavedMessages)> {
+        Ok((self.output.into_inner()?, self.saved))
     }
 }

@@ -4,6 +4,7 @@ mod accepted_loss;
 mod account;
 mod automatic;
 mod counts;
+mod derived_pace;
 mod edit;
 mod groups;
 mod max_rate;

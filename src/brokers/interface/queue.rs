@@ -8,6 +8,7 @@ use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::end_offsets::EndOffsets;
+use redrive_replay::selection::log_scope::LogScope;
 use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 
@@ -32,6 +33,16 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
     /// Where its reads end, if it is a topic.
     fn end_offsets(&self) -> Option<EndOffsets> {
         None
+    }
+
+    /// A view that reads and counts only this part of a log. `None` if the broker can't seek. It needs no closing.
+    fn seek(&self, _scope: &LogScope) -> Option<Box<dyn DeadLetterQueue>> {
+        None
+    }
+
+    /// For a view from [`Self::seek`]: whether its check reports only an upper bound for the depth of the whole log.
+    fn is_depth_estimated(&self) -> bool {
+        false
     }
 
     /// Since when a ledger records its replays. Older messages may have been replayed by other means.

@@ -65,6 +65,7 @@ pub(crate) struct SessionEnded;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum ReadCommand {
     /// Cancels the previous consumer, and starts one on a new channel. Each pass numbers its channels from 0.
+    /// Messages of the previous channel can still be acknowledged, which must not cause a delivery on that channel.
     Consume { pass: u32, channel: u16, prefetch: u16 },
     /// Cancels the consumer. [`SessionOutput::confirm_cancellation`] follows its last delivery.
     Cancel,

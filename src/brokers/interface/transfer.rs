@@ -85,6 +85,8 @@ pub(crate) struct TransferFacts {
     pub(crate) max_header_size: u32,
     /// The time after which the broker takes unacknowledged messages back.
     pub(crate) consumer_timeout: Option<Duration>,
+    /// Whether requeued messages line up behind earlier requeued ones, so that only a read of all of them keeps the order.
+    pub(crate) appends_requeued: bool,
     /// How many consumers of one session may hold messages.
     pub(crate) channels: u16,
     /// The exchange through which messages keep their routing key, if they can.

@@ -9,6 +9,7 @@ use redrive_replay::inspection::coverage::{CoverageGap, ReadCounts, ReadCoverage
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::end_offsets::EndOffsets;
+use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
 
 use super::ledger::{DeadLetterTopic, LedgerError, TopicSnapshot};
@@ -19,6 +20,8 @@ use crate::brokers::interface::{
 
 /// A read that ends at its limit counts the rest only if that takes no more offsets than this.
 const MAX_COUNTED_BEYOND_LIMIT: u64 = 100_000;
+/// The same limit for a plan that seeks its records.
+const MAX_COUNTED_BEYOND_SCOPE: u64 = 2_000;
 
 /// What a reader must know about the other topics.
 pub(crate) trait TopicContext: Send + Sync {
@@ -45,6 +48,8 @@ pub(crate) struct OpenTopic {
     context: Arc<dyn TopicContext>,
     /// `None` if the topic does not exist.
     snapshot: Option<TopicSnapshot>,
+    /// The whole topic, if `snapshot` has only a part of it.
+    whole: Option<TopicSnapshot>,
     has_open_transaction: bool,
     settings: QueueState,
     ready: OnceLock<u64>,
@@ -75,7 +80,15 @@ impl OpenTopic {
             room: FillLevel::Free,
             ..QueueState::default()
         };
-        let open = Self { topic, context, snapshot, has_open_transaction, settings, ready: OnceLock::new() };
+        let open = Self {
+            topic,
+            context,
+            snapshot,
+            whole: None,
+            has_open_transaction,
+            settings,
+            ready: OnceLock::new(),
+        };
         open.count_within(0).await?;
         Ok(open)
     }
@@ -89,6 +102,17 @@ impl OpenTopic {
             self.ready.get_or_init(|| count);
         }
         Ok(self.ready.get().copied())
+    }
+
+    /// An offset that was not read counts as a record, although it may be vacant.
+    async fn count_whole_topic(&self) -> Result<Option<u64>, BrokerError> {
+        match &self.whole {
+            Some(whole) if whole.unexamined().count() > MAX_COUNTED_BEYOND_SCOPE => {
+                Ok(Some(whole.unsettled.count()))
+            }
+            Some(whole) => Ok(Some(whole.find_records().await?.count())),
+            None => self.count_ready().await,
+        }
     }
 
     async fn read_records(&self, limit: u64, sink: &mut dyn ScanSink) -> Result<ReadResult, ScanError> {
@@ -139,6 +163,21 @@ impl DeadLetterQueue for OpenTopic {
         self.snapshot.as_ref().map(TopicSnapshot::end_offsets)
     }
 
+    fn seek(&self, scope: &LogScope) -> Option<Box<dyn DeadLetterQueue>> {
+        Some(Box::new(Self {
+            topic: self.topic.clone(),
+            context: self.context.clone(),
+            snapshot: Some(self.snapshot.clone()?.within(Some(scope))),
+            whole: self.snapshot.clone(),
+            ready: OnceLock::new(),
+            ..*self
+        }))
+    }
+
+    fn is_depth_estimated(&self) -> bool {
+        self.whole.as_ref().is_some_and(|whole| whole.unexamined().count() > 0)
+    }
+
     fn history_since(&self) -> Option<Timestamp> {
         self.snapshot.as_ref()?.ledger.start
     }
@@ -167,7 +206,7 @@ impl DeadLetterQueue for OpenTopic {
         settings: &'a RunSettings,
         _: bool,
     ) -> BoxFuture<'a, Result<Box<dyn PlanCheck + 'a>, ScanError>> {
-        Box::pin(async move { self.context.check(settings, self.count_ready().await?).await })
+        Box::pin(async move { self.context.check(settings, self.count_whole_topic().await?).await })
     }
 
     fn read<'a>(

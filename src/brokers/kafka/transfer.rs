@@ -10,6 +10,7 @@ use redrive_replay::kafka::record::{record_size, smallest_size};
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::end_offsets::EndOffsets;
+use redrive_replay::selection::log_scope::LogScope;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -33,6 +34,7 @@ pub(super) struct KafkaTransfer {
     replay: String,
     from: String,
     end_offsets: Option<EndOffsets>,
+    scope: Option<LogScope>,
     has_exact_plan: bool,
     first_ledger_id: Arc<OnceLock<String>>,
     /// `None` for a discard.
@@ -68,6 +70,7 @@ impl KafkaTransfer {
             replay: settings.rewriting.request.clone(),
             from: settings.from.clone(),
             end_offsets: settings.end_offsets.clone(),
+            scope: settings.log_scope(),
             has_exact_plan: settings.has_exact_plan,
             first_ledger_id: Arc::default(),
             target: settings.target.only_queue(&facts.routes),
@@ -135,6 +138,7 @@ impl Transfer for KafkaTransfer {
             context: Arc::new(OtherTopics(self.cluster.clone())),
             placement: Arc::new(RecordedPartitions::new(self.cluster.client.clone())),
             end_offsets: self.end_offsets.clone(),
+            scope: self.scope.clone(),
             has_exact_plan: self.has_exact_plan,
             first_ledger_id: self.first_ledger_id.clone(),
         };

@@ -133,7 +133,7 @@ impl<L: DeadLetterLog> TransferSession for LogSession<L> {
         let HeldClaim { claim, consumer, .. } = held.as_mut().ok_or(SessionEnded)?;
         match command {
             ReadCommand::Consume { pass, channel, prefetch } => {
-                self.channel.send_replace(EmulatedChannel::new(pass, channel, prefetch));
+                self.channel.send_modify(|open| open.open_next(pass, channel, prefetch));
                 consumer.get_or_insert_with(|| self.start_consumer(claim.clone()));
             }
             ReadCommand::Cancel => *consumer = None,

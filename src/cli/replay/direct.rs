@@ -278,7 +278,7 @@ async fn review_and_run(
     }
     match direct.refusal() {
         Some(refusal) if refusal != PlanRefusal::Empty => return Ok(untouched(&refusal.describe(words))),
-        Some(refusal) if direct.in_queue > 0 || !warnings.is_empty() => {
+        Some(refusal) if direct.may_have_messages || !warnings.is_empty() => {
             let refusal = refusal.describe(words);
             let may_be_settled = capabilities.has_ledger && warnings.is_empty();
             let scope = if may_be_settled { " that is not replayed or discarded already" } else { "" };

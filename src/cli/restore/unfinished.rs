@@ -9,6 +9,7 @@ use std::io::{self, BufRead as _, BufReader};
 use std::path::Path;
 
 use redrive_replay::inspection::export::UnfinishedDiscard;
+use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -49,7 +50,11 @@ pub(super) struct UnfinishedArchiveArguments {
 #[serde(rename_all = "camelCase")]
 struct UnfinishedArchiveLine {
     fingerprint: String,
-    unfinished_discard: UnfinishedDiscard,
+    #[serde(default)]
+    sequence: u64,
+    #[serde(default)]
+    last: bool,
+    unfinished_discard: Option<UnfinishedDiscard>,
 }
 
 impl UnfinishedArchiveArguments {
@@ -62,22 +67,34 @@ impl UnfinishedArchiveArguments {
         let mut current = None;
         let mut recorded = HashMap::new();
         let mut skipped = BTreeSet::new();
+        // A marker applies to the consecutive lines of its export up to its own.
+        let mut unmarked = Vec::new();
+        let mut next_sequence = None;
         let unreadable =
             |error| UnfinishedArchiveError::ReadArchive(Box::new(RestoreError::Unreadable(error)));
         while let Some(line) = file.next_line().map_err(unreadable)? {
-            let Ok(UnfinishedArchiveLine { fingerprint, unfinished_discard }) = serde_json::from_slice(&line)
+            let Ok(UnfinishedArchiveLine { fingerprint, sequence, last, unfinished_discard }) =
+                serde_json::from_slice(&line)
             else {
                 continue;
             };
+            if next_sequence != Some(sequence) {
+                unmarked.clear();
+            }
+            next_sequence = sequence.checked_add(1).filter(|_| !last);
+            unmarked.extend(fingerprint.parse::<Fingerprint>().map(|fingerprint| (file.line, fingerprint)));
+            let Some(unfinished_discard) = unfinished_discard else { continue };
             if self.allow_duplicates {
                 return Ok(None);
             }
             if current.as_ref() != Some(&unfinished_discard) {
                 recorded = self.read_records(current.insert(unfinished_discard))?;
             }
-            match recorded.get_mut(&fingerprint) {
-                Some(left @ 1..) => *left -= 1,
-                _ => skipped.extend([file.line]),
+            for (line, fingerprint) in unmarked.drain(..) {
+                match recorded.get_mut(&fingerprint.to_string()) {
+                    Some(left @ 1..) => *left -= 1,
+                    _ => skipped.extend([line]),
+                }
             }
         }
         if current.is_none() && (self.allow_duplicates || self.audit_file.is_some()) {
@@ -123,6 +140,30 @@ mod tests {
 
     use super::*;
 
+    const FIRST: &str = "bbbbbbbbbbbbbbbb";
+    const SECOND: &str = "cccccccccccccccc";
+
+    #[test]
+    fn marker_on_the_last_line_applies_only_to_its_own_export() {
+        let directory = tempfile::tempdir().unwrap();
+        let [archive, audit] = ["archive", "audit"].map(|name| directory.path().join(name));
+        let marker = json!({"uid": "u1", "auditFile": audit});
+        let lines = [
+            json!({"fingerprint": SECOND, "sequence": 1, "last": true}),
+            json!({"fingerprint": SECOND, "sequence": 1}),
+            json!({"fingerprint": FIRST, "sequence": 2}),
+            json!({"fingerprint": FIRST, "sequence": 3, "last": true, "unfinishedDiscard": marker}),
+            json!({"fingerprint": SECOND, "sequence": 1, "last": true}),
+        ];
+        fs::write(&archive, lines.map(|line| line.to_string()).join("\n")).unwrap();
+        fs::write(&audit, json!({"run": {"uid": "u1"}, "fingerprint": FIRST}).to_string()).unwrap();
+
+        let arguments = UnfinishedArchiveArguments { audit_file: None, allow_duplicates: false };
+        let skipped = arguments.undeleted_lines(&mut ExportFile::open(archive.to_str().unwrap()).unwrap());
+
+        assert_eq!(skipped.unwrap(), Some([2, 4].into()));
+    }
+
     #[test]
     fn lines_are_skipped_only_if_an_intact_audit_file_lacks_their_record() {
         let archive = format!("{}/redrive-unfinished-{}", std::env::temp_dir().display(), std::process::id());
@@ -130,7 +171,7 @@ mod tests {
         let line = |one| {
             json!({"fingerprint": one, "unfinishedDiscard": {"uid": "u1", "auditFile": audit}}).to_string()
         };
-        fs::write(&archive, ["b", "c", "b", "b"].map(line).join("\n")).unwrap();
+        fs::write(&archive, [FIRST, SECOND, FIRST, FIRST].map(line).join("\n")).unwrap();
         let skipped = |file: &str, allow_duplicates| {
             let arguments = UnfinishedArchiveArguments { audit_file: None, allow_duplicates };
             let lines = arguments.undeleted_lines(&mut ExportFile::open(file).unwrap());
@@ -138,8 +179,8 @@ mod tests {
         };
         assert!(skipped(&archive, false).contains("add --audit-file FILE"));
         assert_eq!(skipped(&archive, true), "Ok(None)");
-        let [own, other] =
-            [("u1", "b"), ("u2", "c")].map(|(uid, one)| json!({"run": {"uid": uid}, "fingerprint": one}));
+        let [own, other] = [("u1", FIRST), ("u2", SECOND)]
+            .map(|(uid, one)| json!({"run": {"uid": uid}, "fingerprint": one}));
         for (records, wanted) in [
             (format!("{own}\n{other}\n{own}\n"), "Ok(Some({2, 4}))"),
             (format!("{other}\n"), "lists no message"),

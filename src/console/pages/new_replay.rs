@@ -35,7 +35,6 @@ use crate::console::team::MessageData;
 
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;
-const DEFAULT_RATE: i32 = 10;
 /// The operator cancels a plan that is not started within this time.
 const PLAN_LIFETIME: &str = "1h";
 
@@ -135,12 +134,13 @@ async fn show_new_form(
     let queue = console.queue(scope, name, filter).await?;
     let (ShownSelection { select, count, example }, tested) = selected(console, &queue, filter).await?;
     queue.source.access().log_read("form", select.fingerprints.join(",").parse().ok());
+    let spec = DlqReplaySpec { to: target(console, filter, "")?, ..DlqReplaySpec::default() };
     let form = ReplayForm {
         name: generated_name(&queue.name, Timestamp::now()),
         select: json!(select).to_string(),
         shown: count,
         opened_with: serde_urlencoded::to_string(filter).ok(),
-        rate: policy(&queue).map_or(DEFAULT_RATE, |policy| policy.resolved().max_rate.min(DEFAULT_RATE)),
+        rate: spec.usual_rate(policy(&queue).map(|policy| policy.resolved().max_rate)),
         edit: if is_edit { edit_fields(console, &queue, filter, &select) } else { tested },
         ..ReplayForm::default()
     };

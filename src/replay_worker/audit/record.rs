@@ -1,5 +1,6 @@
 //! The content of one audit record.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 use redrive_replay::edit::EditRecord;
@@ -73,10 +74,10 @@ pub(crate) struct AuditSubject {
 /// One record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct AuditRecord {
+pub(crate) struct AuditRecord<Subject = AuditSubject> {
     pub(crate) version: u32,
     #[serde(flatten)]
-    pub(crate) about: AuditSubject,
+    pub(crate) about: Subject,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) message_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -97,9 +98,10 @@ pub(crate) struct AuditRecord {
     pub(crate) headers: BTreeMap<String, Json>,
 }
 
-impl AuditRecord {
+impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
     /// The record of one message, whose exchange and routing key are those of its origin.
-    pub(crate) fn new(about: &AuditSubject, entry: &MovedMessage) -> Self {
+    pub(crate) fn new(subject: Subject, entry: &MovedMessage) -> Self {
+        let about = subject.borrow();
         let place = |(exchange, routing_key): (String, String)| AuditedRoute { exchange, routing_key };
         let to_limit = |target: &(String, String)| {
             target.0.is_empty() && Some(&target.1) == about.replay_limit_queue.as_ref()
@@ -114,7 +116,6 @@ impl AuditRecord {
         let kept = |name: &String| Some((name.clone(), json(message.properties.header(name)?)));
         Self {
             version: VERSION,
-            about: about.clone(),
             message_id: message.properties.message_id.clone(),
             fingerprint: entry.fingerprint.map(|fingerprint| fingerprint.to_string()),
             replay_id: entry.replay_id.clone(),
@@ -124,9 +125,12 @@ impl AuditRecord {
             edit: entry.edit.clone(),
             time: from_epoch_millis(entry.time).to_string(),
             headers: about.headers.iter().filter_map(kept).collect(),
+            about: subject,
         }
     }
+}
 
+impl AuditRecord {
     /// Whether it is about a replay of this name.
     pub(crate) fn is_about(&self, namespace: &str, name: &str) -> bool {
         self.about.run.namespace == namespace && self.about.run.name == name
@@ -202,7 +206,7 @@ mod tests {
 
     #[test]
     fn record_has_the_documented_json_form() {
-        let record = AuditRecord::new(&about(), &entry(Some(("", "orders.queue"))));
+        let record = AuditRecord::new(about(), &entry(Some(("", "orders.queue"))));
         assert_eq!(
             serde_json::to_value(&record).unwrap(),
             json!({
@@ -222,7 +226,7 @@ mod tests {
 
     #[test]
     fn outcome_distinguishes_discard_quarantine_and_replay() {
-        let outcome = |target| AuditRecord::new(&about(), &entry(target)).outcome;
+        let outcome = |target| AuditRecord::new(about(), &entry(target)).outcome;
         assert_eq!(outcome(None), AuditedResult::Discarded);
         assert_eq!(outcome(Some(("", "dlq.quarantine.replay-limit"))), AuditedResult::Quarantined);
         assert_eq!(outcome(Some(("e", "dlq.quarantine.replay-limit"))), AuditedResult::Replayed);

@@ -98,7 +98,7 @@ mod tests {
             replay_id: Some(random[32..].to_owned()),
             time: number,
         };
-        AuditRecord::new(&AuditSubject::default(), &moved)
+        AuditRecord::new(AuditSubject::default(), &moved)
     }
 
     #[test]

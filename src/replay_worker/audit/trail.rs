@@ -4,9 +4,9 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Serialize;
-use tokio::sync::Mutex;
 
 use super::growing_archive::GrowingArchive;
 use super::record::{AuditRecord, AuditSubject};
@@ -41,8 +41,8 @@ impl AuditFile {
     }
 
     /// The fingerprint of each record that this replay has written.
-    pub(crate) async fn recorded(&self) -> Vec<Fingerprint> {
-        self.recorded.lock().await.clone()
+    pub(crate) fn recorded(&self) -> Vec<Fingerprint> {
+        self.recorded.lock().clone()
     }
 
     /// Appends and syncs a record for each message.
@@ -54,7 +54,7 @@ impl AuditFile {
         let lines = to_lines(entries.iter().map(|entry| AuditRecord::new(subject_of(entry), entry)))?;
         let file = self.file.clone();
         tokio::task::spawn_blocking(move || append(&file, &lines)).await.map_err(io::Error::other)??;
-        self.recorded.lock().await.extend(entries.iter().filter_map(|entry| entry.fingerprint));
+        self.recorded.lock().extend(entries.iter().filter_map(|entry| entry.fingerprint));
         Ok(())
     }
 }
@@ -124,7 +124,7 @@ impl AuditTrail {
             return Ok((Vec::new(), Recorded::WithoutStream));
         }
         let records: Vec<AuditRecord> =
-            entries.iter().map(|entry| AuditRecord::new(&self.about, entry)).collect();
+            entries.iter().map(|entry| AuditRecord::new(self.about.clone(), entry)).collect();
         // The durable copy first: if that fails, a printed line would report a move that never happened.
         let recorded = self.write_to_stream(&records).await?;
         if self.print {

@@ -145,3 +145,11 @@ pub(super) fn check_assumed_origin(
     (is_shared && counts.assumed_own > 0 && !selects_own)
         .then(|| PreflightFinding::error("QueueAssumed", message))
 }
+
+pub(super) fn estimated_depth_finding(words: BrokerWords) -> Finding {
+    let message = format!(
+        "only the named {} were read, so the count of the {} is an upper bound",
+        words.messages, words.queue
+    );
+    Finding { severity: Severity::Info, check: "DepthEstimated".to_owned(), message }
+}

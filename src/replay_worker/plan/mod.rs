@@ -14,7 +14,7 @@ use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::duration::guard_waits;
-use redrive_replay::plan::messages::PlannedMessages;
+use redrive_replay::plan::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use redrive_replay::plan::preflight::{
     COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, PreflightFinding, with_message_findings,
 };
@@ -22,6 +22,7 @@ use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::plan::{self, PlannedReplay};
 use redrive_replay::run::{ReplayTarget, RunFence};
 use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::log_scope::LogScope;
 use redrive_replay::selection::message_groups::GroupScope;
 use redrive_replay::selection::{CompiledSelection, ExpressionError};
 use redrive_replay::words::BrokerWords;
@@ -90,6 +91,8 @@ pub(crate) async fn make_plan(
     stop: &CancellationToken,
     words: BrokerWords,
 ) -> Result<NewPlan, ScanError> {
+    let named = seek_selection(queue, run);
+    let queue = named.as_deref().unwrap_or(queue);
     let check = queue.check(run, false).await?;
     let now = clock::now();
     let made = plan_time(now);
@@ -100,6 +103,14 @@ pub(crate) async fn make_plan(
         counted = Some(count_selection(queue, run, check.facts(), as_of, stop).await?);
     }
     complete_plan(queue, run, &*check, counted, made, words).await
+}
+
+/// The records that the selection names by their position. `None` if the plan must read the whole queue.
+pub(crate) fn seek_selection(
+    queue: &dyn DeadLetterQueue,
+    run: &RunSettings,
+) -> Option<Box<dyn DeadLetterQueue>> {
+    queue.seek(&LogScope::of_selection(&run.criteria, queue.end_offsets()?)?)
 }
 
 /// The time of a plan whose read begins `now`. The status keeps whole seconds.
@@ -118,7 +129,8 @@ async fn count_selection(
     run.recovery.ledger_start = queue.history_since();
     run.criteria.queues = queue.with_routes(&run.criteria.queues).await?;
     let fence = RunFence::at(facts.ready.unwrap_or_default(), as_of);
-    let counter = build_counter(&run, queue.max_header_size(), fence)?;
+    let counter = build_counter(&run, queue.max_header_size(), fence)?
+        .with_capacity(MAX_EXACT_PLAN.max(run.criteria.fingerprints.len()));
     let visitor = PlanVisitor { counter, withheld: run.withheld };
     let CoveredScan { mut visitor, coverage, .. } = queue.scan(run.limits.scan, stop, visitor).await?;
     visitor.counter.cover_long_groups(&run.criteria, run.limits.messages);
@@ -174,6 +186,7 @@ pub(crate) async fn complete_plan(
     shown.findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
     shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs(), words));
     shown.findings.extend(failing);
+    shown.findings.extend(queue.is_depth_estimated().then(|| findings::estimated_depth_finding(words)));
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(found.routing_key_problem.as_deref().map(routing_key_finding));
     let Some(CountedSelection { counter, coverage }) = counted else {

@@ -91,8 +91,7 @@ impl Worker {
 
     async fn count_released_queue(&self, released: &mut ReleasedQueue, waited: Duration) {
         let delay = if self.task.is_leased() { LEASED_COUNT_DELAY } else { STATISTICS_DELAY };
-        let run = &self.task.plan.run;
-        if let Ok(Some(depth)) = self.task.plan.broker.count_messages(&run.vhost, &run.from).await {
+        if let Ok(Some(depth)) = self.task.replayed_depth().await {
             released.record_depth(depth, waited < delay);
         }
     }

@@ -172,7 +172,8 @@ impl Worker {
                 }
             }
         };
-        Ok(stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??)
+        let open = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
+        Ok(self.task.seek(open))
     }
 
     /// Without an exact plan, only the depth of the queue shows missing messages.

@@ -47,7 +47,7 @@ impl RoundReader {
         frame_max: u32,
         last: Option<&Checkpoint>,
     ) -> Result<Self, ExpressionError> {
-        let first = RunFence::at(task.plan.shown.in_queue.unsigned_abs(), clock::now());
+        let first = RunFence::at(task.planned_depth(), clock::now());
         let fence = last.map_or(first, |last| last.fence);
         let moved = last.map_or(0, |last| last.counts.replayed + last.counts.quarantined);
         let mut checklist = task.checklist.as_ref().map(|shared| shared.lock().clone());

@@ -17,7 +17,7 @@ use super::round::RoundClassifier;
 use super::start::needs_duplicate_room;
 use crate::api::{ReplayPlan, ReplayProgress};
 use crate::brokers::interface::{
-    BrokerError, ExitWatch, LockPolicy, OpenOptions, ScanError, TargetCheck, Transfer,
+    BrokerError, DeadLetterQueue, ExitWatch, LockPolicy, OpenOptions, ScanError, TargetCheck, Transfer,
 };
 use crate::replay_worker::plan::{WorkerPlan, build_classifier};
 use crate::replay_worker::report::progress::Progress;
@@ -74,6 +74,12 @@ impl ReplayTask {
             draining,
             transfer: None,
         }
+    }
+
+    /// The depth at the time of the plan, as the run counts it.
+    pub(super) fn planned_depth(&self) -> u64 {
+        let WorkerPlan { run, shown, .. } = &self.plan;
+        if run.log_scope().is_some() { shown.matching } else { shown.in_queue }.unsigned_abs()
     }
 
     pub(super) fn is_leased(&self) -> bool {
@@ -155,6 +161,20 @@ impl ReplayTask {
             }
         }
         broker.count_messages(&run.vhost, queue).await
+    }
+
+    /// Restricts a log to the records that concern the run.
+    pub(super) fn seek(&self, queue: Box<dyn DeadLetterQueue>) -> Box<dyn DeadLetterQueue> {
+        self.plan.run.log_scope().and_then(|scope| queue.seek(&scope)).unwrap_or(queue)
+    }
+
+    /// The depth of the replayed queue, as the run counts it.
+    pub(super) async fn replayed_depth(&self) -> Result<Option<u64>, BrokerError> {
+        let WorkerPlan { broker, run, .. } = &self.plan;
+        if run.log_scope().is_none() {
+            return broker.count_messages(&run.vhost, &run.from).await;
+        }
+        self.seek(broker.open(&run.vhost, &run.from, self.check_options()).await?).count_ready().await
     }
 
     /// How the worker opens a queue for its checks.
@@ -270,7 +290,8 @@ impl ReplayTask {
         };
         // The plan has requeued these messages. To read them all would make each round slow, and each pause of a
         // replay that is too large for an exact plan.
-        let keeps_order = shown.exact.is_some() && round.is_none() && !is_topic;
+        let keeps_order =
+            shown.exact.is_some() && round.is_none() && started.transfer.facts().appends_requeued;
         let moved = progress.update(|saved| saved.moved()).unsigned_abs();
         let requeued = shown.in_queue.unsigned_abs().min(run.limits.scan).saturating_sub(moved);
         let pending_test = progress.update(|saved| {
@@ -287,13 +308,13 @@ impl ReplayTask {
                 limits: Limits { unselected: shown.unselected().unsigned_abs(), ..run.limits.clone() },
                 controls,
                 checkpoint: progress.checkpoint_so_far(),
-                planned: Some(RunFence::at(shown.in_queue.unsigned_abs(), shown.made.0)),
+                planned: Some(RunFence::at(self.planned_depth(), shown.made.0)),
             },
             options: EngineOptions {
                 wakes_consumers: run.criteria.recovery.is_some(),
                 is_round: round.is_some(),
                 extent,
-                batches_single_acks: is_topic || self.is_leased(),
+                planned: self.plan.messages.as_ref().map(|all| all.count()),
                 requeued: if keeps_order { requeued } else { 0 },
                 pending_test,
                 originals_queue: run.originals_queue().cloned(),

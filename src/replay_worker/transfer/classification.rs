@@ -2,6 +2,7 @@
 
 mod leased;
 
+use std::cell::LazyCell;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
@@ -127,11 +128,21 @@ impl Classification {
     }
 
     /// A part without an exact plan gets every message.
-    fn find_part(&self, fingerprint: Fingerprint, pass: u32) -> Option<PartMatch> {
+    fn find_part(&self, message: &Message, pass: u32) -> Option<PartMatch> {
+        let fingerprint = LazyCell::new(|| Fingerprint::of(message));
         self.parts.iter().enumerate().find_map(|(part, TransferPart { tracking, .. })| {
             let Some(checklist) = &tracking.checklist else {
-                return Some(PartMatch { fingerprint, part, position: None, is_above_limit: false });
+                return Some(PartMatch {
+                    fingerprint: *fingerprint,
+                    part,
+                    position: None,
+                    is_above_limit: false,
+                });
             };
+            if checklist.lock().is_exhausted(pass) {
+                return None;
+            }
+            let fingerprint = *fingerprint;
             let mut checklist = checklist.lock();
             let position = checklist.find(fingerprint, pass)?;
             Some(PartMatch {
@@ -152,8 +163,7 @@ impl Classification {
     }
 
     fn classify(&mut self, tag: Tag, message: Message, fence: RunFence) -> ClassifiedMessage {
-        let fingerprint = Fingerprint::of(&message);
-        let found = self.find_part(fingerprint, tag.pass);
+        let found = self.find_part(&message, tag.pass);
         match self.leased {
             Some(_) => self.classify_leased(tag, message, found, fence),
             None => self.classify_found(tag, message, found, fence),

@@ -12,6 +12,7 @@ use redrive_replay::results::returns::{
 };
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::selection::log_scope::LogScope;
 use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
@@ -130,6 +131,8 @@ impl ReturnTracker {
         counters: Vec<ReturnCounter>,
         stop: &CancellationToken,
     ) -> Result<Vec<ReturnObservation>, ScanError> {
+        let later = self.criteria.earlier_records.clone().and_then(|end| queue.seek(&LogScope::after(end)));
+        let queue = later.as_deref().unwrap_or(queue);
         queue.count_ready().await?;
         if let Some(why) = self.unreachable_end(queue) {
             return Ok(vec![ReturnObservation::unknown(why); counters.len()]);

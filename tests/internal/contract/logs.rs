@@ -4,6 +4,7 @@ use redrive_testkit::kafka::TestRecord;
 use serde_json::json;
 
 use super::content::export_and_restore;
+use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, KafkaFixture, TestReplay, WORK_QUEUE, orders, wait_until,
@@ -41,6 +42,34 @@ pub(super) async fn restored_export_keeps_keys_nulls_and_repeated_headers(fixtur
     let [restored] = fixture.kafka.records(DLQ).await.try_into().unwrap();
     assert_eq!(restored.offset, 1);
     assert_record(restored, &unusual_record());
+}
+
+/// The scan limit would end each read that does not seek.
+pub(super) async fn record_with_a_named_offset_is_the_only_one_read_and_its_return_is_counted(
+    fixture: &KafkaFixture,
+) {
+    fixture.dead_letter(orders(0..20)).await;
+    let _consumer = fixture.consume(|_| ConsumerVerdict::Reject).await;
+    let select = json!({"messageIds": ["0:15", "0:99", "7:1", "order"], "scanLimit": 5});
+    let replay =
+        TestReplay::plan(fixture, json!({"select": select, "guard": {"waitForReturns": "1s"}})).await;
+
+    let outcome = replay.finish().await;
+
+    assert_eq!((replay.plan.shown.matching, replay.plan.shown.in_queue), (1, 20));
+    assert_eq!(outcome.result, ReplayReason::MessagesReturned, "{}", outcome.message);
+    assert_eq!((replay.progress().examined, replay.progress().returned), (1, Some(1)));
+}
+
+pub(super) async fn read_ends_when_it_has_found_its_plan(fixture: &KafkaFixture) {
+    fixture.dead_letter(orders(0..100)).await;
+    let spec = json!({"select": {"expression": "int(string(body)) == 3"}, "pace": {"window": 5}});
+    let replay = TestReplay::plan(fixture, spec).await;
+
+    assert_eq!(replay.finish().await.result, ReplayReason::Completed);
+
+    assert_eq!(fixture.take_numbers(WORK_QUEUE).await, [3]);
+    assert!(replay.progress().examined <= 10, "{:?}", replay.progress());
 }
 
 /// Recovery and the adaptive pace draw their evidence from these numbers.

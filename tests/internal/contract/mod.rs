@@ -118,6 +118,7 @@ contract! {
         reads::discovery_finds_the_dlq_and_its_work_queue,
         moves::only_planned_messages_move_and_only_once,
         moves::replay_that_ends_at_its_limit_keeps_the_order_of_the_rest,
+        moves::interleaved_selection_of_many_windows_moves_once_and_keeps_the_order_of_the_rest,
         moves::kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window,
         moves::two_replays_at_once_move_no_message_twice,
         content::replay_that_selects_by_decoded_bodies_publishes_the_original_bytes,
@@ -137,6 +138,8 @@ contract! {
     logs {
         logs::replay_keeps_keys_nulls_and_repeated_headers,
         logs::restored_export_keeps_keys_nulls_and_repeated_headers,
+        logs::record_with_a_named_offset_is_the_only_one_read_and_its_return_is_counted,
+        logs::read_ends_when_it_has_found_its_plan,
         logs::counters_follow_the_commits_of_the_consumer_group,
     }
     // SQS has no locks, length limits or counters of deliveries.

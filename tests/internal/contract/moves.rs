@@ -40,6 +40,20 @@ pub(super) async fn replay_that_ends_at_its_limit_keeps_the_order_of_the_rest(fi
     assert_eq!(fixture.comparable([moved, left].concat()), Vec::from_iter(0..30));
 }
 
+pub(super) async fn interleaved_selection_of_many_windows_moves_once_and_keeps_the_order_of_the_rest(
+    fixture: &impl BrokerFixture,
+) {
+    fixture.dead_letter(orders(0..60)).await;
+    let spec = json!({"select": {"expression": "int(string(body)) % 3 == 1"}, "pace": {"window": 4}});
+
+    let outcome = TestReplay::plan(fixture, spec).await.finish().await;
+
+    assert_eq!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
+    let (selected, others): (Vec<_>, Vec<_>) = (0..60).partition(|number| number % 3 == 1);
+    assert_eq!(fixture.take_numbers(WORK_QUEUE).await, selected);
+    assert_eq!(fixture.take_numbers(DLQ).await, others);
+}
+
 pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window(
     fixture: &impl BrokerFixture,
 ) {

@@ -17,13 +17,15 @@ const MAX_ENVELOPE: usize = 1 << 20;
 
 /// Computes the earlier id from the parts of the message that earlier releases read. `None` if the id can't have
 /// changed.
-pub(crate) fn earlier_id(message: &Message, context: FailureContext<'_>) -> Option<String> {
+pub(crate) fn earlier_id(message: &Message, cause: &Cause, context: FailureContext<'_>) -> Option<String> {
     if has_reserved_header(&message.properties) {
         return None;
     }
     let delay = death::first(message).filter(|first| origin::first_failure(message).as_ref() != Some(first));
+    let queues = &PipelineQueues { routes: None, ..context.queues.clone() };
+    let without_routes = FailureContext { queues, ..context };
     if delay.is_none()
-        && context.queues.routes.is_none()
+        && (context.queues.routes.is_none() || cause.is_same_in(without_routes, message))
         && framework::formats(message).all(|format| format.markers.is_empty())
     {
         return None;
@@ -54,6 +56,6 @@ pub(crate) fn earlier_id(message: &Message, context: FailureContext<'_>) -> Opti
         headers.entry(HEADER.to_owned()).or_insert(outermost.unwrap_or_default().as_str().into());
         reduced.body.clone_from(&message.body);
     }
-    let queues = &PipelineQueues { routes: None, ..context.queues.clone() };
-    Some(Cause::read(&reduced, FailureContext { queues, ..context }).id())
+
+    Some(Cause::read(&reduced, without_routes).id())
 }

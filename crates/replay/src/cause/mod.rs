@@ -111,6 +111,12 @@ impl Cause {
         }
     }
 
+    /// Whether the cause of this message is known to be the same with other queues. They can only outdate an error.
+    pub(crate) fn is_same_in(&self, context: FailureContext<'_>, message: &Message) -> bool {
+        BrokerView::of(&message.properties).is_record()
+            || matches!(self, Self::Error { .. }) && !context.has_outdated_error(message)
+    }
+
     /// Ten letters that depend only on the cause.
     #[must_use]
     pub fn id(&self) -> String {

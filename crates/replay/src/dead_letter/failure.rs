@@ -117,14 +117,14 @@ impl<'a> FailureContext<'a> {
     /// The queue to which a replay without a pipeline returns a message. That is [`Failure::queue`], unless the message
     /// has only expired there, on the dead-letter route of the queue in which it failed.
     pub fn return_queue(self, message: &Message) -> Option<String> {
-        if let Some(recorded) =
-            broker_rules::recorded_failure(message, self.frameworks, self.queues.subject_routes())
-        {
-            return recorded
-                .queue
-                .filter(|_| broker_rules::missing_target(message, self.frameworks).is_none());
+        self.return_queue_after(message, Failure::read(message, self).queue)
+    }
+
+    /// As [`Self::return_queue`], for a caller that has read [`Failure::queue`].
+    pub fn return_queue_after(self, message: &Message, last: Option<String>) -> Option<String> {
+        if BrokerKind::of(&message.properties) != BrokerKind::RabbitMq {
+            return last.filter(|_| broker_rules::missing_target(message, self.frameworks).is_none());
         }
-        let last = Failure::read(message, self).queue;
         let entries = death::deaths(message).entries;
         let before_delays = || {
             let routes = self

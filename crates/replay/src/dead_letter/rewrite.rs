@@ -122,7 +122,7 @@ pub fn rewrite(
     wire: Wire,
     now: u64,
 ) -> Result<Outgoing, Unmovable> {
-    let identity = DeadLetterIdentity::of(&message, rewriting, HeaderTypes::Any);
+    let identity = DeadLetterIdentity::of(&message, replay_id(&rewriting.run, &message), HeaderTypes::Any);
     rewrite_edited(message, identity, to, purpose, rewriting, wire, now).map_err(|refusal| refusal.kind)
 }
 
@@ -135,12 +135,12 @@ pub(crate) struct DeadLetterIdentity {
 
 impl DeadLetterIdentity {
     /// The message's framework can restrict the `requested` header types.
-    pub(crate) fn of(message: &Message, rewriting: &Rewriting, requested: HeaderTypes) -> Self {
+    pub(crate) fn of(message: &Message, id: String, requested: HeaderTypes) -> Self {
         let header_types = match requested {
             HeaderTypes::Any => framework::accepted_header_types(message),
             HeaderTypes::Strings => requested,
         };
-        Self { id: replay_id(&rewriting.run, message), first: first_failure(message), header_types }
+        Self { id, first: first_failure(message), header_types }
     }
 }
 

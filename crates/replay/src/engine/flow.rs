@@ -108,7 +108,7 @@ impl Flow {
     }
 
     pub(super) fn on_unroutable(&mut self, tag: Tag, pass: &mut Pass, outbox: &mut Outbox) {
-        if end_flight(tag, MessageState::Held, pass) {
+        if end_flight(tag, MessageState::Waiting, pass) {
             self.unsettled -= 1;
             pass.counts.unroutable += 1;
             pass.hold(tag, outbox);
@@ -214,7 +214,7 @@ impl Flow {
         if pass.ledger.recorded() < batch && !outbox.is_due(since + ACK_DELAY, now) {
             return;
         }
-        let singles = if options.batches_single_acks { usize::MAX } else { MAX_SINGLE_ACKS };
+        let singles = if options.has_unbatched_acks { MAX_SINGLE_ACKS } else { usize::MAX };
         let acked = pass.ledger.acks(singles, &mut outbox.commands);
         // The total is 0 if all recorded messages are behind one that is still in flight.
         if acked.total() > 0 {

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::event::{EngineCommand, Tag};
 
 /// A channel sends 32 commands to a quorum queue and buffers further ones. Buffered acknowledgements are lost if the
-/// channel closes, so one flush must stay below that number.
+/// channel closes, so a flush of unbatched acknowledgements must stay below that number.
 pub(super) const MAX_SINGLE_ACKS: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +47,8 @@ struct LedgerChannel {
     first: u64,
     slots: VecDeque<LedgerSlot>,
     unacked: u64,
+    /// The unacknowledged messages that stay until the pass ends.
+    held: u64,
     /// Delivery tags that are recorded and not yet acknowledged.
     recorded: Vec<u64>,
 }
@@ -81,6 +83,7 @@ impl Ledger {
         }
         self.channels[index].slots.push_back(slot);
         self.channels[index].unacked += 1;
+        self.channels[index].held += u64::from(slot.state == MessageState::Held);
         self.unacked += 1;
     }
 
@@ -118,8 +121,15 @@ impl Ledger {
 
     /// The number of a channel's messages that are held until the pass ends.
     pub(super) fn held_on(&self, channel: u16) -> u64 {
-        let slots = self.channels.get(usize::from(channel)).map(|channel| channel.slots.iter());
-        slots.map_or(0, |slots| slots.filter(|slot| slot.state == MessageState::Held).count() as u64)
+        self.channels.get(usize::from(channel)).map_or(0, |channel| channel.held)
+    }
+
+    /// Marks a message as held until the pass ends.
+    pub(super) fn hold(&mut self, tag: Tag) {
+        if let Some(slot) = self.slot(tag).filter(|slot| slot.state != MessageState::Held) {
+            slot.state = MessageState::Held;
+            self.channels[usize::from(tag.channel)].held += 1;
+        }
     }
 
     /// Messages that are recorded, and not acknowledged yet.

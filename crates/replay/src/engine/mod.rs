@@ -116,6 +116,8 @@ impl Engine {
         }
         let mut progress = RunProgress::new(setup.limits, setup.checkpoint, now);
         progress.extent = options.extent;
+        progress.planned = options.planned;
+        progress.overlaps_consumers = !options.has_unbatched_acks && options.extent.leased().is_none();
         progress.requeued = progress.requeued.max(options.requeued);
         Self {
             rate: RateLimit::new(setup.controls.pace.clone(), now),

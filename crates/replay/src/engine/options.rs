@@ -18,8 +18,10 @@ pub struct EngineOptions {
     /// Whether the run is one round of an adaptive replay, and takes turns with other readers.
     pub is_round: bool,
     pub extent: ReadExtent,
-    /// Whether one flush can carry any number of acknowledgements.
-    pub batches_single_acks: bool,
+    /// Set for the drivers of released versions, which pass each acknowledgement to the queue on its own.
+    pub has_unbatched_acks: bool,
+    /// The messages of an exact plan, including moved ones. A pass ends when it has found them.
+    pub planned: Option<u64>,
     /// The messages that a read before the run has requeued, at most. A pass receives all of them before it ends.
     pub requeued: u64,
     pub pending_test: Option<PendingTest>,

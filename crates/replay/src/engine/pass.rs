@@ -27,14 +27,12 @@ pub(super) enum ConsumerState {
     Cancelled,
 }
 
-/// The current consumer of a pass. When it holds its whole prefetch, a consumer on the next channel replaces it.
+/// The current consumer of a pass. When held messages take up its prefetch, a consumer on the next channel replaces it.
 #[derive(Debug, Default)]
 pub(super) struct PassConsumer {
     pub(super) state: ConsumerState,
     channel: u16,
     prefetch: u16,
-    /// Messages that the pass has decided to requeue since this consumer began.
-    held: u64,
 }
 
 /// The next pass reads requeued messages again, so these numbers begin at zero with each pass.
@@ -80,6 +78,8 @@ pub(super) struct Pass {
     pub(super) groups: HashMap<Tag, GroupKey>,
     /// Whether the consumer outlasts the selected messages, to receive those that fail again.
     pub(super) awaits_returns: bool,
+    /// The maximum number of selected messages that the queue can have, if that is known.
+    unmoved: Option<u64>,
     leased: Option<LeasedPass>,
 }
 
@@ -92,7 +92,12 @@ impl Pass {
         let next =
             Self { number: self.number + 1, began: now, ready, moved_before: moved, ..Self::default() };
         if progress.extent.leased().is_some() {
-            return Self { limit: scan, leased: Some(LeasedPass::new(remaining)), ..next };
+            return Self {
+                limit: scan,
+                unmoved: Some(remaining),
+                leased: Some(LeasedPass::default()),
+                ..next
+            };
         }
         let mut to_fence = ready;
         if progress.extent != ReadExtent::WholeQueue {
@@ -105,6 +110,7 @@ impl Pass {
         Self {
             limit: to_fence.min(scan),
             is_scan_limited: scan < to_fence,
+            unmoved: progress.planned.map(|planned| planned.saturating_sub(moved)),
             counts: PassCounts { overtaking: to_fence.saturating_sub(remaining), ..PassCounts::default() },
             ..next
         }
@@ -181,7 +187,6 @@ impl Pass {
     }
 
     fn count_left(&mut self, why: KeptReason, name: Option<String>, progress: &mut RunProgress) {
-        self.consumer.held += 1;
         if !why.is_selected() {
             return;
         }
@@ -202,12 +207,13 @@ impl Pass {
 
     /// Keeps a message unacknowledged until the pass requeues it, and drops its content.
     pub(super) fn hold(&mut self, tag: Tag, outbox: &mut Outbox) {
-        if let Some(slot) = self.ledger.slot(tag) {
-            slot.state = MessageState::Held;
-        }
-        self.consumer.held += 1;
+        self.ledger.hold(tag);
         self.memory.free(tag);
         outbox.push(EngineCommand::Forget(tag));
+    }
+
+    fn has_read_plan(&self) -> bool {
+        self.unmoved.is_some_and(|unmoved| self.counts.selected >= unmoved)
     }
 
     /// Whether no further message of this pass will be selected.
@@ -217,7 +223,7 @@ impl Pass {
             || self.has_read_plan()
     }
 
-    /// Cancels the consumer if the pass is read or `is_settled`, or replaces a consumer that holds its whole prefetch.
+    /// Cancels the consumer if the pass is read or `is_settled`, or replaces a consumer that is used up.
     pub(super) fn advance_consumer(
         &mut self,
         is_settled: bool,
@@ -228,17 +234,33 @@ impl Pass {
         if self.consumer.state != ConsumerState::Active {
             return;
         }
-        let channel = self.consumer.channel;
-        let prefetch = u64::from(self.consumer.prefetch);
+
         let is_done = if self.awaits_returns { self.counts.read >= self.limit } else { self.is_read() };
         if (is_settled || is_done) && (self.is_leased() || self.can_cancel_in_order(progress.requeued)) {
             self.cancel(outbox);
-        } else if self.consumer.held >= prefetch && self.ledger.held_on(channel) >= prefetch {
-            self.ledger.seal(channel);
-            self.consumer.held = 0;
+        } else if self.is_consumer_used_up(progress) {
+            if let Some(previous) = self.consumer.channel.checked_sub(1) {
+                self.ledger.seal(previous);
+            }
             self.consumer.channel += 1;
             self.consume(progress, window, outbox);
         }
+    }
+
+    /// Whether no delivery is in transit, because the consumer has its whole prefetch.
+    fn is_consumer_full(&self) -> bool {
+        self.ledger.unacked_on(self.consumer.channel) >= u64::from(self.consumer.prefetch)
+    }
+
+    /// Each held message takes a part of the prefetch. With less than half of it left, ever fewer messages would be in
+    /// flight, so the next consumer begins early. At most two channels have messages to acknowledge.
+    fn is_consumer_used_up(&self, progress: &RunProgress) -> bool {
+        let PassConsumer { channel, prefetch, .. } = self.consumer;
+        let max_held = if progress.overlaps_consumers { prefetch.div_ceil(2) } else { prefetch };
+        let is_settled = |channel| self.ledger.held_on(channel) == self.ledger.unacked_on(channel);
+        self.is_consumer_full()
+            && self.ledger.held_on(channel) >= u64::from(max_held)
+            && channel.checked_sub(1).is_none_or(is_settled)
     }
 
     /// Whether the queue keeps its order if the consumer is cancelled now.
@@ -247,8 +269,7 @@ impl Pass {
     /// transit if the prefetch is used up, or the queue is read to its end. The pass must also have received all
     /// messages that were `requeued` before: unread ones would stay in front of those that it requeues.
     fn can_cancel_in_order(&self, requeued: u64) -> bool {
-        let is_full = self.ledger.unacked_on(self.consumer.channel) >= u64::from(self.consumer.prefetch);
-        self.counts.received >= requeued && (is_full || self.counts.received >= self.ready)
+        self.counts.received >= requeued && (self.is_consumer_full() || self.counts.received >= self.ready)
     }
 
     pub(super) fn cancel(&mut self, outbox: &mut Outbox) {
@@ -300,7 +321,7 @@ impl Pass {
             return self.finish_leased(is_limit_reached, progress);
         }
         let PassCounts { read, newer, skipped, unmovable, unroutable, timed_out, .. } = self.counts;
-        if self.is_scan_limited || is_limit_reached {
+        if self.is_scan_limited || is_limit_reached || self.has_read_plan() {
             progress.counts.disappeared = 0;
         } else {
             progress.count_missing(self.moved_before + read - newer);

@@ -11,6 +11,10 @@ use crate::run::{Limits, RunFence};
 pub(super) struct RunProgress {
     pub(super) limits: Limits,
     pub(super) extent: ReadExtent,
+    /// The messages of an exact plan.
+    pub(super) planned: Option<u64>,
+    /// Whether the next consumer may begin while messages of the previous one are in flight.
+    pub(super) overlaps_consumers: bool,
     pub(super) fence: Option<RunFence>,
     pub(super) counts: Counts,
     pub(super) estimate: FenceEstimate,
@@ -30,6 +34,8 @@ impl RunProgress {
         let mut progress = Self {
             limits,
             extent: ReadExtent::default(),
+            planned: None,
+            overlaps_consumers: false,
             fence: None,
             counts: Counts::default(),
             estimate: FenceEstimate::default(),

@@ -1,8 +1,9 @@
 //! Finds the last writer of a record by the order of its headers. Most writers append theirs to the inherited ones.
 
+use super::header_filter::HeaderFilter;
 use super::kafka_table::{HeaderPlacement, RECORD_FRAMEWORKS};
 use super::writer::REPLAYED_AT;
-use super::{FieldLocation, FrameworkFormat, FrameworkMarker};
+use super::{FieldLocation, FrameworkFormat};
 use crate::kafka::names::is_named_after;
 use crate::message::kafka_view::{HeaderOrder, MatchedRows, RecordView};
 use crate::message::{HeaderValue, Message, Properties};
@@ -80,20 +81,12 @@ pub(crate) fn precedes_last_writer(properties: &Properties, header: &FieldLocati
 }
 
 fn match_markers(message: &Message) -> u32 {
-    // The first letters of the headers rule out most markers without a search.
-    let initial = |name: &str| name.bytes().next().map_or(0, usize::from);
-    let mut has_initial = [false; 256];
-    message.properties.shown_headers().for_each(|(name, _)| has_initial[initial(name)] = true);
-    let is_present = |marker: &FrameworkMarker| match marker {
-        FrameworkMarker::HeaderPrefix(name) | FrameworkMarker::Field(FieldLocation::Header(name))
-            if !has_initial[initial(name)] =>
-        {
-            false
-        }
-        _ => marker.is_in(message),
-    };
-    let applies = |row: &FrameworkFormat| row.markers.is_empty() || row.markers.iter().any(is_present);
-    RECORD_FRAMEWORKS.iter().enumerate().map(|(index, row)| u32::from(applies(row)) << index).sum()
+    let filter = HeaderFilter::of(message);
+    RECORD_FRAMEWORKS
+        .iter()
+        .enumerate()
+        .map(|(index, row)| u32::from(filter.applies(row, message)) << index)
+        .sum()
 }
 
 /// The bits of the last writer among `candidates`, which are in the order of their headers. `None` if that is ambiguous.

@@ -2,6 +2,7 @@
 //! [`rows_of`] lists the rows for each broker. A `FrameworkTable` adds the row that a user has described.
 
 mod custom;
+mod header_filter;
 pub mod json;
 mod kafka_headers;
 mod kafka_table;
@@ -14,7 +15,10 @@ mod suggestion;
 pub(crate) mod table;
 mod writer;
 
+use std::cell::LazyCell;
+
 pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable, PayloadField};
+use self::header_filter::HeaderFilter;
 pub(crate) use self::kafka_headers::newest_value;
 use self::kafka_table::RECORD_FRAMEWORKS;
 pub(crate) use self::kafka_table::{RecordColumns, binary_number_bytes, is_record_error_text};
@@ -166,9 +170,11 @@ pub(crate) fn formats_with(
     has_column: impl Fn(&FrameworkFormat) -> bool + Copy,
 ) -> impl Iterator<Item = &'static FrameworkFormat> {
     let known = record_rows(&message.properties).chain(service_row(&message.properties));
-    let rows = unordered_rows(message);
+    let filter = LazyCell::new(|| HeaderFilter::of(message));
     let is_current = move |row: &&FrameworkFormat| {
-        has_column(row) && row.applies_to(message) && !writer::is_superseded(row, rows.clone(), message)
+        has_column(row)
+            && filter.applies(row, message)
+            && !writer::is_superseded(row, unordered_rows(message), message)
     };
     known.filter(move |row| has_column(row)).chain(unordered_rows(message).filter(is_current))
 }
@@ -176,11 +182,12 @@ pub(crate) fn formats_with(
 /// As [`formats`], including the writers of earlier failures, whose state a replay must reset too.
 pub(crate) fn all_formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
     let known = all_record_rows(&message.properties).chain(service_row(&message.properties));
-    known.chain(unordered_rows(message).filter(|row| row.applies_to(message)))
+    let filter = LazyCell::new(|| HeaderFilter::of(message));
+    known.chain(unordered_rows(message).filter(move |row| filter.applies(row, message)))
 }
 
 /// The candidates on a broker whose headers have no order. A record's rows were matched when it was read.
-fn unordered_rows(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> + Clone + use<> {
+fn unordered_rows(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
     let rows = match BrokerKind::of(&message.properties) {
         BrokerKind::Kafka => &[],
         broker @ (BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats) => rows_of(broker),

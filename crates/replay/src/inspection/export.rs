@@ -58,7 +58,8 @@ pub struct ExportRules {
     pub with_bodies: bool,
 }
 
-/// The key `unfinishedDiscard`, which each line of an archive carries until its replay or discard has ended.
+/// The key `unfinishedDiscard`, which the last line of an archive carries until its replay or discard has ended. Released
+/// versions write it to each line.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct UnfinishedDiscard {

@@ -1,6 +1,6 @@
 //! The replay id: how consumers recognise a message that a crash published twice.
 
-use sha2::{Digest, Sha256};
+use aws_lc_rs::digest::{Context, Digest, SHA256};
 
 use crate::message::broker::identifying_items;
 use crate::message::kafka_view::RecordView;
@@ -9,6 +9,7 @@ use crate::message::{HeaderValue, Message, Properties, death};
 /// Headers that the broker changes with every delivery, even if a message is only inspected or read again after a
 /// crash. Hashing them would give the two copies different ids.
 const COUNTERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
+const USUAL_HEADER_BYTES: usize = 2048;
 
 /// The id of a message in a run: 32 hexadecimal digits.
 ///
@@ -22,7 +23,7 @@ pub fn replay_id(run: &str, message: &Message) -> String {
         Some(record) => record_digest(run, record),
         None => digest(run, message),
     };
-    let id = digest[..16].iter().fold(0, |number, byte| number << 8 | u128::from(*byte));
+    let id = digest.as_ref()[..16].iter().fold(0, |number, byte| number << 8 | u128::from(*byte));
     format!("{id:032x}")
 }
 
@@ -30,48 +31,59 @@ pub fn replay_id(run: &str, message: &Message) -> String {
 #[must_use]
 pub fn short_id(run: &str, message: &Message) -> u64 {
     let digest = digest(run, message);
-    digest[..8].iter().fold(0, |number, byte| number << 8 | u64::from(*byte))
+    digest.as_ref()[..8].iter().fold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
-fn digest(run: &str, message: &Message) -> [u8; 32] {
-    let mut hash = Hash(Sha256::new());
+fn digest(run: &str, message: &Message) -> Digest {
+    let mut hash = Hash::new();
     hash.bytes(run.as_bytes());
     hash.bytes(message.exchange.as_bytes());
     hash.bytes(message.routing_key.as_bytes());
     hash.properties(&message.properties);
     hash.number(death::last_time(message));
-    hash.bytes(&message.body);
-    hash.0.finalize().into()
+    hash.finish_with(&message.body)
 }
 
 /// A truncated partition uses its offsets again, so the position alone is not enough.
-fn record_digest(run: &str, record: RecordView<'_>) -> [u8; 32] {
-    let mut hash = Hash(Sha256::new());
+fn record_digest(run: &str, record: RecordView<'_>) -> Digest {
+    let mut hash = Hash::new();
     hash.bytes(run.as_bytes());
     hash.bytes(record.topic_id.as_bytes());
     hash.bytes(&record.position.partition.to_be_bytes());
     hash.bytes(&record.position.offset.to_be_bytes());
     hash.bytes(&record.timestamp.to_be_bytes());
-    hash.bytes(record.key.unwrap_or_default());
-    hash.0.finalize().into()
+    hash.finish_with(record.key.unwrap_or_default())
 }
 
 /// Hashes each part with its type and length, so that different messages never produce the same input.
-struct Hash(Sha256);
+/// The short parts are collected first, because each call of the hash function has a cost.
+struct Hash(Vec<u8>);
 
 impl Hash {
+    fn new() -> Self {
+        Self(Vec::with_capacity(USUAL_HEADER_BYTES))
+    }
+
+    fn finish_with(mut self, bytes: &[u8]) -> Digest {
+        self.0.extend((bytes.len() as u64).to_be_bytes());
+        let mut context = Context::new(&SHA256);
+        context.update(&self.0);
+        context.update(bytes);
+        context.finish()
+    }
+
     fn bytes(&mut self, bytes: &[u8]) {
-        self.0.update((bytes.len() as u64).to_be_bytes());
-        self.0.update(bytes);
+        self.0.extend((bytes.len() as u64).to_be_bytes());
+        self.0.extend(bytes);
     }
 
     fn number(&mut self, number: Option<u64>) {
-        self.0.update([u8::from(number.is_some())]);
-        self.0.update(number.unwrap_or_default().to_be_bytes());
+        self.0.extend([u8::from(number.is_some())]);
+        self.0.extend(number.unwrap_or_default().to_be_bytes());
     }
 
     fn text(&mut self, text: Option<&str>) {
-        self.0.update([u8::from(text.is_some())]);
+        self.0.extend([u8::from(text.is_some())]);
         self.bytes(text.unwrap_or_default().as_bytes());
     }
 
@@ -123,12 +135,12 @@ impl Hash {
             self.bytes(name.as_bytes());
             self.value(value);
         }
-        self.0.update([0xFF]);
+        self.0.extend([0xFF]);
     }
 
     fn value(&mut self, value: &HeaderValue) {
         let mut scalar = |kind: u8, bytes: &[u8]| {
-            self.0.update([kind]);
+            self.0.extend([kind]);
             self.bytes(bytes);
         };
         match value {

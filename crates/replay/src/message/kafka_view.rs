@@ -22,6 +22,14 @@ pub struct RecordPosition {
     pub offset: i64,
 }
 
+impl RecordPosition {
+    /// The position that the id of a record names.
+    pub fn from_id(id: &str) -> Option<Self> {
+        let (partition, offset) = id.split_once(':')?;
+        Some(Self { partition: partition.parse().ok()?, offset: offset.parse().ok()? })
+    }
+}
+
 impl fmt::Display for RecordPosition {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}:{}", self.partition, self.offset)

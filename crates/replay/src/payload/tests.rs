@@ -162,7 +162,7 @@ fn selection_warns_of_a_path_that_misses_the_payload(#[case] expression: &str, #
     let criteria = Criteria { expression: Some(expression.to_owned()), ..Criteria::default() };
     let mut selection = CompiledSelection::new(criteria, true).unwrap();
     for message in [r#"{"Type":"Order"}"#, r#"{"currency":"EUR"}"#].map(|order| nest(order, &[SNS])) {
-        selection.select_next(&message, Fingerprint::of(&message), RunFence { count: 2, time: 0 });
+        selection.select_next(&message, || Fingerprint::of(&message), RunFence { count: 2, time: 0 });
     }
     assert_eq!(selection.warnings(BrokerWords::COMMON).first().map(|warning| warning.check), check);
 }

@@ -1,6 +1,6 @@
 //! Counts what a replay would do with each message of the queue, in bounded memory.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use redrive_topology::routes::notes::RouteNote;
 
@@ -94,7 +94,7 @@ pub struct SelectionCounter {
     pub groups: SeenGroups,
     discarded_groups: DiscardedGroups,
     remarks: RemarkCounts,
-    ids: HashSet<Fingerprint>,
+    ids: Vec<Fingerprint>,
     /// The first selected messages that can move. `staying` has the first that can't.
     movable: Vec<Fingerprint>,
     staying: Vec<Fingerprint>,
@@ -144,8 +144,10 @@ impl SelectionCounter {
     pub fn add(&mut self, mut message: Message) {
         let fingerprint = Fingerprint::of(&message);
         self.classifier.prepare(&mut message);
-        let values = self.statistics.values(&message);
-        self.count(message, values, fingerprint, false);
+        if let Some(message) = self.select(message, fingerprint, false) {
+            let values = self.statistics.values(&message);
+            self.count(message, values, fingerprint);
+        }
     }
 
     /// Adds a message as if the selection listed its fingerprint. `cause` includes the variant.
@@ -154,14 +156,15 @@ impl SelectionCounter {
         let count_headers = |message: &Message| message.properties.headers.as_ref().map(BTreeMap::len);
         let headers_before = count_headers(&message);
         self.classifier.prepare(&mut message);
-        // The cause of a record depends only on its headers. That of another message depends on the queues too.
-        let values =
-            if BrokerView::of(&message.properties).is_record() && count_headers(&message) == headers_before {
-                self.statistics.values_with_cause(&message, cause.clone())
-            } else {
-                self.statistics.values(&message)
-            };
-        self.count(message, values, fingerprint, true);
+        let Some(message) = self.select(message, fingerprint, true) else { return };
+        let values = if cause.cause.is_same_in(self.classifier.failure_context(), &message)
+            && count_headers(&message) == headers_before
+        {
+            self.statistics.values_with_cause(&message, cause.clone())
+        } else {
+            self.statistics.values(&message)
+        };
+        self.count(message, values, fingerprint);
     }
 
     /// Counts a message that belongs to another replay as not selected.
@@ -178,13 +181,25 @@ impl SelectionCounter {
         *self.counts.left.entry(KeptReason::NotSelected).or_default() += unlisted;
     }
 
-    fn count(&mut self, message: Message, values: MessageValues, id: Fingerprint, is_listed: bool) {
+    /// `None` after counting the message as not selected.
+    fn select(&mut self, message: Message, fingerprint: Fingerprint, is_listed: bool) -> Option<Message> {
+        self.broker = BrokerKind::of(&message.properties);
+        self.counts.examined += 1;
+        let Err(why) = self.classifier.select_next(&message, fingerprint, is_listed, self.fence) else {
+            return Some(message);
+        };
+        if let MessageDecision::Leave(why) = self.decide(message, Some(why)) {
+            *self.counts.left.entry(why).or_default() += 1;
+        }
+        None
+    }
+
+    fn count(&mut self, message: Message, values: MessageValues, id: Fingerprint) {
         let properties = &message.properties;
         let headers = size::header_frame(properties);
         let body = message.body.len();
         let expires = properties.expiration.is_some()
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
-        self.broker = BrokerKind::of(properties);
 
         // The fingerprint of a record covers its offset.
         let can_collide = BrokerView::of(properties).log_position().is_none();
@@ -193,12 +208,11 @@ impl SelectionCounter {
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
         let dead_lettered_by = dead_lettering_queues(&message);
-        let decision = self.decide(message, (!is_listed).then_some(id));
+        let decision = self.decide(message, None);
         for remark in self.classifier.take_remarks() {
             self.remarks.add(remark, &decision);
         }
         let counts = &mut self.counts;
-        counts.examined += 1;
         let mut list = &mut self.movable;
         match decision {
             MessageDecision::Publish { over_limit, message } => {
@@ -232,8 +246,8 @@ impl SelectionCounter {
         counts.expiring += u64::from(expires);
         counts.stale_replies += u64::from(is_stale);
         counts.largest_headers = counts.largest_headers.max(headers);
-        if can_collide {
-            self.count_collision(id);
+        if can_collide && self.ids.len() < MAX_IDS {
+            self.ids.push(id);
         }
         self.statistics.add(values);
     }
@@ -253,20 +267,21 @@ impl SelectionCounter {
             .collect()
     }
 
-    fn count_collision(&mut self, id: Fingerprint) {
-        if self.ids.contains(&id) {
-            self.counts.colliding += 1;
-        } else if self.ids.len() < MAX_IDS {
-            self.ids.insert(id);
-        }
+    fn count_collisions(&self) -> u64 {
+        let mut distinct = self.ids.clone();
+        distinct.sort_unstable();
+        distinct.dedup();
+        (self.ids.len() - distinct.len()) as u64
     }
 
-    fn decide(&mut self, message: Message, fingerprint: Option<Fingerprint>) -> MessageDecision {
+    /// `left` is why the selection has left the message out.
+    fn decide(&mut self, message: Message, left: Option<KeptReason>) -> MessageDecision {
         let member = GroupMember::of(&message, self.classifier.selection(), self.fence);
         let group = ordered_group(&message)
             .filter(|_| self.classifier.selection().is_for_discard())
             .map(str::to_owned);
-        let decision = self.classifier.classify_next(message, fingerprint, self.fence);
+        let decision =
+            left.map_or_else(|| self.classifier.route(message, self.fence), MessageDecision::Leave);
         if let Some(name) = group {
             self.discarded_groups.add(name, matches!(decision, MessageDecision::Discard));
         }
@@ -361,6 +376,7 @@ impl SelectionCounter {
         let histogram = self.statistics.histogram();
         SelectionCounts {
             unjudged,
+            colliding: self.count_collisions(),
             selects_causes: !self.classifier.selection().criteria().causes.is_empty(),
             missing_fingerprints: self.classifier.selection().missing_fingerprints(),
             failure_route,

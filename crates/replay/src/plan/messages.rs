@@ -15,8 +15,8 @@ use crate::selection::message_groups::GroupKey;
 
 /// The largest exact plan. Its 800,000 bytes fit into one Kubernetes object.
 pub const MAX_EXACT_PLAN: usize = 100_000;
-/// The largest plan for a topic without a cluster. It is never stored, and a read of a topic holds no records.
-pub const MAX_LOCAL_TOPIC_PLAN: usize = 1_000_000;
+/// The largest plan without a cluster, which is never stored.
+pub const MAX_LOCAL_PLAN: usize = 1_000_000;
 /// The largest plan whose messages are listed for the user.
 pub const MAX_LISTED_MESSAGES: usize = 10;
 
@@ -51,7 +51,7 @@ impl PlannedMessages {
     }
 
     /// The messages that a run with this limit can touch.
-    pub fn within(&self, limit: Option<u64>) -> impl Iterator<Item = Fingerprint> {
+    pub fn within(&self, limit: Option<u64>) -> impl Iterator<Item = Fingerprint> + Clone {
         self.0.iter().copied().take(limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX))
     }
 }
@@ -72,6 +72,8 @@ pub struct PlanChecklist {
     /// The position after the last match. Messages usually arrive in the order of the plan, and then need no search.
     expected: u32,
     pass: u32,
+    /// The positions that this pass has matched or passed over.
+    visited: usize,
     /// A bit for each position.
     moved: Vec<u8>,
     /// For each position: whether another one has the same fingerprint.
@@ -106,6 +108,7 @@ impl PlanChecklist {
             sorted: Arc::new(sorted),
             expected: 0,
             pass: 0,
+            visited: 0,
             moved,
             is_repeated,
             withheld: BTreeSet::new(),
@@ -122,13 +125,14 @@ impl PlanChecklist {
 
     /// A checklist for one more read, which finds every message that is not known to have moved.
     pub fn to_recount(&self) -> Self {
-        Self { used: vec![0; self.used.len()], withheld: BTreeSet::new(), ..self.clone() }
+        Self { used: vec![0; self.used.len()], visited: 0, withheld: BTreeSet::new(), ..self.clone() }
     }
 
     /// Lets each planned message match again. Every round numbers its passes from one, so the pass number alone does
     /// not reveal a new read.
     pub fn rewind(&mut self) {
         self.used.fill(0);
+        self.visited = 0;
     }
 
     /// The moved positions, compressed.
@@ -136,6 +140,11 @@ impl PlanChecklist {
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
         // Writing to memory never fails.
         encoder.write_all(&self.moved).and_then(|()| encoder.finish()).unwrap_or_default()
+    }
+
+    /// Whether no further message of this pass can match.
+    pub fn is_exhausted(&self, pass: u32) -> bool {
+        self.pass == pass && self.visited == self.used.len()
     }
 
     /// The position of a message that this pass has read; `None` if the message is not planned.
@@ -154,6 +163,7 @@ impl PlanChecklist {
             let unused = *positions.get(self.used[first] as usize)?;
             let position = PlanPosition(unused as usize);
             self.used[first] += 1;
+            self.visited += 1;
             self.expected = unused + 1;
             if !self.has_moved(position) && !self.withheld.contains(&position) {
                 return Some(position);
@@ -193,6 +203,9 @@ impl PlanChecklist {
     /// The entries of `sorted` with this fingerprint.
     fn search(&self, fingerprint: Fingerprint) -> Range<usize> {
         let start = self.sorted.partition_point(|position| self.fingerprint_at(*position) < fingerprint);
+        if self.sorted.get(start).is_none_or(|position| self.fingerprint_at(*position) != fingerprint) {
+            return start..start;
+        }
         let end = self.sorted.partition_point(|position| self.fingerprint_at(*position) <= fingerprint);
         start..end
     }

@@ -19,6 +19,7 @@ use crate::run::setting_names::SettingNames;
 use crate::run::{IdempotencyHeader, Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
 use crate::selection::Criteria;
 use crate::selection::end_offsets::EndOffsets;
+use crate::selection::log_scope::LogScope;
 use crate::selection::schedule::RecoveryContext;
 
 /// Plans, workers and brokers all take this type. `api` makes it from a spec, which flags and forms produce too.
@@ -88,6 +89,11 @@ pub fn without_error_texts(headers: &[String], frameworks: &FrameworkTable) -> V
 }
 
 impl RunSettings {
+    /// The records that the worker reads and counts. `None` for all, and for a queue.
+    pub fn log_scope(&self) -> Option<LogScope> {
+        LogScope::of_selection(&self.criteria, self.end_offsets.clone().filter(|_| self.has_exact_plan)?)
+    }
+
     pub fn with_frameworks(self, frameworks: FrameworkTable) -> Result<Self, Vec<Problem>> {
         if let Some(IdempotencyHeader { header, .. }) = &self.rewriting.idempotency
             && frameworks.custom_column(header) == Some(FrameworkColumn::RetryCount)

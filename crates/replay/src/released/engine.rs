@@ -9,6 +9,6 @@ impl Engine {
     #[deprecated = "it can't follow an exact plan or a target's permits"]
     #[must_use]
     pub fn new(setup: Setup, now: Duration) -> Self {
-        Self::start(setup, EngineOptions::default(), now)
+        Self::start(setup, EngineOptions { has_unbatched_acks: true, ..EngineOptions::default() }, now)
     }
 }

@@ -18,6 +18,7 @@ use crate::dead_letter::{broker_rules, envelope, failure, origin};
 use crate::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::{HeaderTypes, read_integer};
+use crate::message::id::replay_id;
 use crate::message::publishing::MoveRefusal;
 use crate::message::{HeaderValue, Message, Outgoing, death};
 use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
@@ -127,6 +128,8 @@ pub struct ReplayClassifier {
     edit: Option<MessageEdit>,
     applied_edit: Cell<Option<AppliedEdit>>,
     recovery: RecoveryContext,
+    /// Stands in for the replay id in a plan, whose checks need only a distinct value of the same length.
+    planned_id: Option<Fingerprint>,
 }
 
 impl ReplayClassifier {
@@ -156,6 +159,7 @@ impl ReplayClassifier {
             edit: None,
             applied_edit: Cell::default(),
             recovery: RecoveryContext::default(),
+            planned_id: None,
         }
     }
 
@@ -253,22 +257,23 @@ impl ReplayClassifier {
         self.selection.failure_context()
     }
 
-    /// Classifies the next message of a plan's read. `fingerprint` is that of the unedited message, or `None` if the
-    /// caller has listed the message.
-    pub(crate) fn classify_next(
+    /// Applies the selection to the next message of a plan's read. `fingerprint` is that of the unedited message.
+    pub(crate) fn select_next(
         &mut self,
-        message: Message,
-        fingerprint: Option<Fingerprint>,
+        message: &Message,
+        fingerprint: Fingerprint,
+        is_listed: bool,
         fence: RunFence,
-    ) -> MessageDecision {
-        if let Some(left) = arrived_later(&message, &self.rewriting.request, fence) {
-            return MessageDecision::Leave(left);
+    ) -> Result<(), KeptReason> {
+        if let Some(left) = arrived_later(message, &self.rewriting.request, fence) {
+            return Err(left);
         }
-        let answer = match fingerprint {
-            Some(fingerprint) => self.selection.select_next(&message, fingerprint, fence),
-            None => self.selection.select_listed(&message, fence),
+        self.planned_id = Some(fingerprint);
+        let answer = match is_listed {
+            true => self.selection.select_listed(message, fence),
+            false => self.selection.select_next(message, || fingerprint, fence),
         };
-        self.apply_answer(answer, message, fence)
+        self.count_answer(answer)
     }
 
     /// Classifies a message of a FIFO queue, which the plan may not have seen. `planned` has the time of the plan.
@@ -301,10 +306,14 @@ impl ReplayClassifier {
         message: Message,
         fence: RunFence,
     ) -> MessageDecision {
+        self.count_answer(answer).map_or_else(MessageDecision::Leave, |()| self.route(message, fence))
+    }
+
+    fn count_answer(&mut self, answer: SelectionAnswer) -> Result<(), KeptReason> {
         match answer {
-            SelectionAnswer::Yes => self.route(message, fence),
-            SelectionAnswer::No => MessageDecision::Leave(KeptReason::NotSelected),
-            SelectionAnswer::OtherQueue => MessageDecision::Leave(KeptReason::OtherQueue),
+            SelectionAnswer::Yes => Ok(()),
+            SelectionAnswer::No => Err(KeptReason::NotSelected),
+            SelectionAnswer::OtherQueue => Err(KeptReason::OtherQueue),
             SelectionAnswer::Unjudged(by) => {
                 match by {
                     UnjudgedBy::Age => self.unjudged.without_time += 1,
@@ -315,12 +324,13 @@ impl ReplayClassifier {
                         self.unjudged.first_error.get_or_insert(error);
                     }
                 }
-                MessageDecision::Leave(KeptReason::NotSelected)
+                Err(KeptReason::NotSelected)
             }
         }
     }
 
-    fn route(&self, mut message: Message, fence: RunFence) -> MessageDecision {
+    /// Decides about a selected message.
+    pub(crate) fn route(&self, mut message: Message, fence: RunFence) -> MessageDecision {
         self.applied_edit.set(None);
         if self.target == ReplayTarget::Discard {
             return self.discard(message);
@@ -404,7 +414,11 @@ impl ReplayClassifier {
 
     fn identify(&self, message: &Message) -> DeadLetterIdentity {
         let requested = self.edit.as_ref().map_or(HeaderTypes::Any, |edit| edit.header_types);
-        DeadLetterIdentity::of(message, &self.rewriting, requested)
+        let id = match self.planned_id {
+            Some(Fingerprint(number)) => format!("{number:032x}"),
+            None => replay_id(&self.rewriting.run, message),
+        };
+        DeadLetterIdentity::of(message, id, requested)
     }
 
     /// Leaves the message in the queue if its original must be kept but can't be published.

@@ -8,11 +8,13 @@ pub mod attempts;
 pub mod classifier;
 pub mod end_offsets;
 pub mod expression;
+pub mod log_scope;
 pub mod message_groups;
 mod notes;
 pub mod schedule;
 mod unrecorded;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -214,11 +216,11 @@ impl CompiledSelection {
     pub fn select_next(
         &mut self,
         message: &Message,
-        fingerprint: Fingerprint,
+        fingerprint: impl FnOnce() -> Fingerprint,
         fence: RunFence,
     ) -> SelectionAnswer {
         if !self.fingerprints.is_empty() {
-            let Some(left @ 1..) = self.fingerprints.get_mut(&fingerprint) else {
+            let Some(left @ 1..) = self.fingerprints.get_mut(&fingerprint()) else {
                 return SelectionAnswer::No;
             };
             *left -= 1;
@@ -263,7 +265,7 @@ impl CompiledSelection {
     /// The cheap filters come first, the expression last.
     fn apply_filters(&self, message: &Message, is_listed: bool, fence: RunFence) -> SelectionAnswer {
         let Criteria { queues, message_ids, reasons, first_death_queues, .. } = &self.criteria;
-        let has_id = any_of(message_ids, message.properties.message_id.as_ref()) == Some(true);
+        let has_id = any_of(message_ids, || message.properties.message_id.as_ref()) == Some(true);
         if !(has_id
             && self.fits_headers(message)
             && self.fits_routing_key(message)
@@ -271,11 +273,11 @@ impl CompiledSelection {
         {
             return SelectionAnswer::No;
         }
-        let failure = Failure::read(message, self.failure_context());
+        let failure = LazyCell::new(|| Failure::read(message, self.failure_context()));
         let age = self.fits_age(message, fence);
         let death = [
-            any_of(reasons, failure.reason.as_ref()),
-            any_of(first_death_queues, failure.first_queue.as_ref()),
+            any_of(reasons, || failure.reason.as_ref()),
+            any_of(first_death_queues, || failure.first_queue.as_ref()),
         ];
         if age == Some(false) || death.contains(&Some(false)) {
             return SelectionAnswer::No;
@@ -289,6 +291,8 @@ impl CompiledSelection {
             Err(error) => SelectionAnswer::Unjudged(UnjudgedBy::Expression(error)),
             Ok(true) if age.is_none() => SelectionAnswer::Unjudged(UnjudgedBy::Age),
             Ok(true) if death.contains(&None) => SelectionAnswer::Unjudged(UnjudgedBy::Death),
+            // Without a pipeline, no message is foreign.
+            Ok(true) if is_listed && queues.work_queue.is_none() => SelectionAnswer::Yes,
             Ok(true)
                 if first_death_queues.is_empty()
                     && (failure.is_foreign(queues) || self.is_of_other_function(message)) =>
@@ -337,7 +341,8 @@ impl CompiledSelection {
         let names_variant = || causes.iter().any(|selected| selected.starts_with(&id));
         causes.contains(&id)
             || names_variant() && causes.contains(&CauseVariant::read(message, &cause, &self.frameworks).id)
-            || !self.is_for_discard && earlier_id(message, context).is_some_and(|id| causes.contains(&id))
+            || !self.is_for_discard
+                && earlier_id(message, &cause, context).is_some_and(|id| causes.contains(&id))
     }
 
     fn fits_routing_key(&self, message: &Message) -> bool {
@@ -375,8 +380,8 @@ fn age(failed: Timestamp, fence: RunFence) -> Duration {
 }
 
 /// `None` if values are wanted and the message has none.
-fn any_of(wanted: &BTreeSet<String>, found: Option<&String>) -> Option<bool> {
-    if wanted.is_empty() { Some(true) } else { found.map(|found| wanted.contains(found)) }
+fn any_of<'a>(wanted: &BTreeSet<String>, read: impl FnOnce() -> Option<&'a String>) -> Option<bool> {
+    if wanted.is_empty() { Some(true) } else { read().map(|found| wanted.contains(found)) }
 }
 
 #[cfg(test)]

@@ -58,7 +58,8 @@ impl Criteria {
 impl CompiledSelection {
     /// The dead letter of an unnamed function does not belong to a work queue.
     pub(super) fn is_of_other_function(&self, message: &Message) -> bool {
-        missing_target(message, &self.frameworks) == Some(MissingTarget::UnnamedFunction)
+        BrokerKind::of(&message.properties).has_functions()
+            && missing_target(message, &self.frameworks) == Some(MissingTarget::UnnamedFunction)
             && self
                 .queues()
                 .work_queue

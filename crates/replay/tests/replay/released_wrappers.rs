@@ -20,7 +20,11 @@ fn new_engine_has_the_default_options() {
     let setup =
         || Setup { limits: unlimited(None), controls: controls(10, 5, 5), checkpoint: None, planned: None };
     let released = Engine::new(setup(), Duration::ZERO);
-    let current = Engine::start(setup(), EngineOptions::default(), Duration::ZERO);
+    let current = Engine::start(
+        setup(),
+        EngineOptions { has_unbatched_acks: true, ..EngineOptions::default() },
+        Duration::ZERO,
+    );
     assert_eq!(format!("{released:?}"), format!("{current:?}"));
 }
 

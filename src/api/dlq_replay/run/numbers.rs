@@ -17,6 +17,9 @@ const MAX_WAIT_FOR_RETURNS: Duration = Duration::from_secs(300);
 
 /// The default of `pace.messagesPerSecond`, unless the pipeline's `maxRate` is lower.
 pub(in super::super) const DEFAULT_RATE: i32 = 10;
+pub(in super::super) const MAX_RATE: i32 = 100_000;
+pub(in super::super) const DEFAULT_BATCH: i32 = 50;
+pub(in super::super) const DEFAULT_WINDOW: i32 = 500;
 
 impl DlqReplaySpec {
     /// The pace with its defaults, checked against the pipeline's `maxRate`.
@@ -48,11 +51,11 @@ impl DlqReplaySpec {
             add(found, "to", ADAPTIVE_NEEDS_CONSUMERS);
         }
         let pace = replay::RunPace {
-            per_second: within(found, "pace.messagesPerSecond", rate, 1, 100_000),
-            batch: within(found, "pace.batch", batch.unwrap_or(50), 1, 100_000),
+            per_second: within(found, "pace.messagesPerSecond", rate, 1, MAX_RATE),
+            batch: within(found, "pace.batch", batch.unwrap_or(DEFAULT_BATCH), 1, 100_000),
             pause: pause_between_batches.map_or(std::time::Duration::ZERO, Duration::to_std),
             ramp: ramp.map(|ramp| to_ramp(&ramp, rate, names, found)),
-            window: within(found, "pace.window", window.unwrap_or(500), 1, 10_000),
+            window: within(found, "pace.window", window.unwrap_or(DEFAULT_WINDOW), 1, 10_000),
         };
         if problems.is_empty() { Ok(pace) } else { Err(problems) }
     }

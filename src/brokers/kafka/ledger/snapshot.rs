@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use redrive_replay::kafka::record::RecordPosition;
 use redrive_replay::selection::end_offsets::EndOffsets;
+use redrive_replay::selection::log_scope::LogScope;
 
 use super::offset_set::OffsetSet;
 use super::reader::{MergedReader, ReadSource};
@@ -10,6 +12,7 @@ use super::status::LedgerStatus;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{OffsetRanges, Topic};
 
+#[derive(Clone)]
 pub(crate) struct TopicSnapshot {
     pub(super) source: Arc<ReadSource>,
     pub(super) ranges: OffsetRanges,
@@ -31,6 +34,22 @@ impl TopicSnapshot {
             ledger_id: self.ledger.topic_id.clone(),
             offsets: (0..topic.partitions).map(end).collect(),
         }
+    }
+
+    /// Leaves out the records outside the scope. The scope does not apply to another topic or a truncated partition.
+    pub(crate) fn within(mut self, scope: Option<&LogScope>) -> Self {
+        let now = self.end_offsets();
+        let Some(scope) = scope.filter(|scope| scope.after.topic_id == now.topic_id) else { return self };
+        let mut named = OffsetSet::default();
+        for position in scope.ids.iter().filter_map(|id| RecordPosition::from_id(id)) {
+            named.insert(position);
+        }
+        let skipped = self.unsettled.clone().without(&named).before(|partition| {
+            let end = scope.after.end_of(partition);
+            if end <= now.end_of(partition) { end } else { 0 }
+        });
+        self.unsettled = self.unsettled.without(&skipped);
+        self
     }
 
     pub(crate) fn read(&self, offsets: OffsetSet) -> MergedReader {

@@ -2,6 +2,7 @@
 
 use parking_lot::Mutex;
 use redrive_replay::selection::end_offsets::EndOffsets;
+use redrive_replay::selection::log_scope::LogScope;
 use tokio::time::sleep;
 
 use crate::brokers::kafka::ledger::{DeadLetter, LedgerClaim, LedgerError, MergedReader, OffsetSet};
@@ -16,6 +17,7 @@ pub(super) struct PassRecords<'a> {
     pub(super) delivered: &'a Mutex<OffsetSet>,
     /// The records of the plan come first, as in a queue, even if later ones have older timestamps.
     pub(super) planned: Option<&'a EndOffsets>,
+    pub(super) scope: Option<&'a LogScope>,
 }
 
 #[derive(Default)]
@@ -48,7 +50,7 @@ impl PassReader {
 
     async fn wait_for_records(&mut self, records: &PassRecords<'_>) -> Result<MergedReader, LedgerError> {
         loop {
-            let snapshot = records.claim.snapshot().await?;
+            let snapshot = records.claim.snapshot().await?.within(records.scope);
             let offsets = snapshot.unsettled.clone().without(&records.delivered.lock());
             if !std::mem::replace(&mut self.has_begun, true)
                 && let Some(planned) = records.planned

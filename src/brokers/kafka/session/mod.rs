@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::message::Outgoing;
 use redrive_replay::selection::end_offsets::EndOffsets;
+use redrive_replay::selection::log_scope::LogScope;
 use tokio::sync::Mutex as AsyncMutex;
 
 use self::consumer::{PassReader, PassRecords};
@@ -37,6 +38,8 @@ pub(crate) struct SessionSetup {
     pub(crate) context: Arc<dyn TopicContext>,
     pub(crate) placement: Arc<dyn RecordPlacement>,
     pub(crate) end_offsets: Option<EndOffsets>,
+    /// The records that it delivers and counts; `None` for all.
+    pub(crate) scope: Option<LogScope>,
     pub(crate) has_exact_plan: bool,
     /// Shared by all sessions of a run. The plan lacks the id of a ledger that the run creates.
     pub(crate) first_ledger_id: Arc<OnceLock<String>>,
@@ -113,6 +116,7 @@ impl DeadLetterLog for KafkaSession {
                 claim,
                 schemas: &self.setup.topic.schemas,
                 delivered: &self.delivered,
+                scope: self.setup.scope.as_ref(),
                 planned: self.setup.end_offsets.as_ref(),
             };
             let batch = reader.read_batch(&records, limit).await?;
@@ -134,7 +138,7 @@ impl DeadLetterLog for KafkaSession {
                 Some(claim) => claim.snapshot().await?,
                 None => self.setup.topic.snapshot().await?,
             };
-            let records = snapshot.find_records().await?;
+            let records = snapshot.within(self.setup.scope.as_ref()).find_records().await?;
             Ok(records.without(&self.delivered.lock()).count())
         })
     }

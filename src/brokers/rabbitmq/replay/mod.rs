@@ -3,6 +3,7 @@
 //! [`scanner`] reads a queue without changing it. A transfer's `session` has one connection that reads and another one
 //! that publishes, because an alarm blocks only publishers. Each has a task, and both are closed if one is lost.
 
+mod channels;
 mod confirms;
 mod exit_check;
 pub mod lock;

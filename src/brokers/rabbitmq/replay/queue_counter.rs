@@ -10,8 +10,8 @@ use redrive_replay::exits::QueueDepth;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
+use super::channels::Channels;
 use super::lock;
-use super::reader::Channels;
 use super::replayed_queue::ReplayedQueue;
 use crate::brokers::interface::{BrokerError, CountedQueue, Requeue};
 use crate::brokers::rabbitmq::amqp::PassiveDeclaration;

@@ -1,7 +1,8 @@
 //! When a channel can close without losing acknowledgements, which would leave moved messages in their queue.
 //!
 //! While a quorum queue has too many unapplied commands of a channel, that channel buffers further acknowledgements, and
-//! drops them if it closes (`rabbit_fifo_client:settle/3`). AMQP does not report when the buffer is empty.
+//! drops them if it closes (`rabbit_fifo_client:settle/3`). Once the consumer is cancelled, AMQP has no request that
+//! shows when the buffer is empty.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -14,7 +15,7 @@ const COMMAND_LIMIT: usize = 32;
 /// How long a busy quorum queue may take to apply a command.
 const APPLY_TIME: Duration = Duration::from_secs(1);
 
-/// The times of a channel's last individual acknowledgements, the newest first.
+/// The times of a channel's last commits, the newest first.
 #[derive(Default)]
 pub(super) struct RecentAcks(VecDeque<Instant>);
 

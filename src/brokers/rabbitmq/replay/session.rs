@@ -14,11 +14,12 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tracing::Instrument;
 
+use super::channels::Channels;
 use super::lock;
 use super::publisher::Publisher;
 use super::queue_counter::QueueCounter;
 use super::read_check::HighestDeliveryCount;
-use super::reader::{Channels, ReaderTask, ReadingEnd};
+use super::reader::{ReaderTask, ReadingEnd};
 use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
 use super::scanner::Scanner;
@@ -169,6 +170,7 @@ impl TransferSession for Session {
     }
 
     fn read(&self, command: ReadCommand) -> Result<(), SessionEnded> {
+        self.channels.on_cancel_requested();
         self.reads.try_send(command).map_err(|_| SessionEnded)
     }
 
@@ -183,7 +185,7 @@ impl TransferSession for Session {
     fn flush(&self, requeues: Vec<Requeue>) -> BoxFuture<'_, Result<(), BrokerError>> {
         Box::pin(async move {
             let ReplayedQueue { endpoint, vhost, .. } = &self.settings.from;
-            let flushed = self.channels.flush().await;
+            let flushed = self.channels.commit().await;
             flushed.map_err(|error| amqp::classify_error(endpoint, vhost, "acknowledge messages", error))?;
             self.queue_counter.requeue(&self.channels, requeues).await
         })
@@ -202,6 +204,7 @@ impl TransferSession for Session {
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.tasks.lock().await.shutdown().await;
+            self.channels.on_reader_stopped();
             self.channels.wait_for_buffered_acks().await;
             // Unlocking first is safe: no message is unacknowledged by now, or the connection is lost and has no lock.
             let _ = timeout(CLOSE_TIMEOUT, self.unlock()).await;

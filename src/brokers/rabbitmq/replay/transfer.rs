@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use redrive_replay::exits::{ORIGIN_FILLS_CHECK, OutgoingMessages, RunDepth};
 use redrive_replay::message::Outgoing;
+use redrive_replay::plan::facts::QueueKind;
 use redrive_replay::plan::full_queue::is_safe_from_head;
 use redrive_replay::plan::settings::RunSettings;
 
@@ -64,6 +65,11 @@ impl AmqpTransfer {
         });
         let facts = TransferFacts {
             subject_finding: None,
+            appends_requeued: check
+                .objects
+                .from_queue
+                .as_ref()
+                .is_none_or(|queue| queue.kind != QueueKind::Classic),
             full_queue: check.full_queue_risk(has_route_back),
             is_safe_from_head: is_safe_from_head(&read_facts, settings.edits_messages()),
             refusal: check

@@ -30,7 +30,6 @@ use super::leases::{IdHash, Leases, MovedIds};
 use super::queue::SqsQueue;
 use super::reader::read_refusal;
 use super::target_watch::TargetWatch;
-use crate::brokers::channel::EmulatedChannel;
 use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, NO_STATUS, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
@@ -184,7 +183,7 @@ impl TransferSession for SqsSession {
         match command {
             ReadCommand::Consume { pass, channel, prefetch } => {
                 let current = self.current_pass().unwrap_or_else(|| self.start_pass());
-                current.channel.send_replace(EmulatedChannel::new(pass, channel, prefetch));
+                current.channel.send_modify(|open| open.open_next(pass, channel, prefetch));
             }
             ReadCommand::Cancel => self.current_pass().ok_or(SessionEnded)?.cancel_consumer.cancel(),
         }

@@ -91,6 +91,11 @@ impl JointMember {
         self.checklist.lock().count_moved()
     }
 
+    /// Includes the planned messages above its limit.
+    pub(super) fn unmoved(&self) -> Option<u64> {
+        Some(self.worker.task.plan.messages.as_ref()?.count() - self.moved())
+    }
+
     pub(super) fn total(&self) -> u64 {
         self.worker.task.plan.total().unsigned_abs()
     }

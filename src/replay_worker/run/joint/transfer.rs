@@ -107,7 +107,8 @@ fn to_transfer_run(
     let options = EngineOptions {
         is_round: true,
         extent: ReadExtent::WholeQueue,
-        requeued: limits.scan,
+        planned: members.iter().map(|member| member.unmoved()).sum(),
+        requeued: if members[0].started.transfer.facts().appends_requeued { limits.scan } else { 0 },
         names: run.names,
         ..EngineOptions::default()
     };

@@ -46,6 +46,19 @@ async fn a_quorum_queue_keeps_its_order(#[case] version: Version) {
     .await;
 }
 
+/// Far more single acknowledgements than a channel passes to a quorum queue at a time, right before it closes.
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn burst_of_single_acknowledgements_leaves_no_moved_message_behind(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "replay-burst", async |vhost| {
+        queues(&vhost, QueueType::Quorum).await;
+        odd_ones_leave(&vhost, 2_000, 1_000).await;
+    })
+    .await;
+}
+
 /// T14: messages left in the queue keep their order when the replay reads it in several windows.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]

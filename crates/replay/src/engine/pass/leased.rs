@@ -5,27 +5,15 @@ use crate::engine::options::DrainedRead;
 use crate::engine::outcome::ReplayOutcome;
 use crate::engine::progress::RunProgress;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct LeasedPass {
-    /// The maximum number of selected messages that the queue can still have.
-    remaining: u64,
     /// The session's last report, unless a delivery has followed it.
     pub(super) drained: Option<DrainedRead>,
-}
-
-impl LeasedPass {
-    pub(super) fn new(remaining: u64) -> Self {
-        Self { remaining, drained: None }
-    }
 }
 
 impl Pass {
     pub(super) fn is_leased(&self) -> bool {
         self.leased.is_some()
-    }
-
-    pub(super) fn has_read_plan(&self) -> bool {
-        self.leased.as_ref().is_some_and(|leased| self.counts.selected >= leased.remaining)
     }
 
     pub(in crate::engine) fn on_drained(&mut self, read: DrainedRead) {

@@ -64,11 +64,7 @@ pub(super) struct LeasedReplay {
 impl LeasedReplay {
     pub(super) fn new(queue: LeasedQueue, setup: Setup, run: LeasedRun) -> Self {
         let now = Duration::from_secs(1_800_000_000);
-        let options = EngineOptions {
-            extent: ReadExtent::UntilDrained(run),
-            batches_single_acks: true,
-            ..EngineOptions::default()
-        };
+        let options = EngineOptions { extent: ReadExtent::UntilDrained(run), ..EngineOptions::default() };
         Self {
             engine: Engine::start(setup, options, now),
             depths: [(Duration::ZERO, queue.visible.len() as u64)].into(),

@@ -11,4 +11,5 @@ mod queue_checks;
 mod renewal;
 mod returns;
 mod scope;
+mod selective;
 mod the_end;

@@ -49,8 +49,9 @@ struct RunVariant {
 }
 
 impl RunVariant {
-    fn to_options(self) -> EngineOptions {
+    fn to_options(self, broker: &Broker) -> EngineOptions {
         EngineOptions {
+            planned: broker.scope.planned.as_ref().map(|planned| planned.len() as u64),
             needs_permit: self.room.is_some(),
             is_round: self.has_rounds,
             extent: if self.is_exact { ReadExtent::WholeQueue } else { ReadExtent::AtStart },
@@ -174,8 +175,8 @@ impl Run {
         broker.scope.round = variant.has_rounds.then_some(0);
         broker.capacity = variant.room.map(TargetCapacity::new);
         let mut run = Self {
+            engine: Engine::start(setup(&controls, &limits), variant.to_options(&broker), now),
             broker,
-            engine: Engine::start(setup(&controls, &limits), variant.to_options(), now),
             now,
             widest: controls.pace.window,
             batch: controls.pace.batch.max(2 * controls.pace.per_second),
@@ -310,7 +311,7 @@ impl Run {
 
     fn restart_engine(&mut self) {
         let setup = Setup { checkpoint: self.broker.durable.clone(), ..setup(&self.controls, &self.limits) };
-        self.engine = Engine::start(setup, self.variant.to_options(), self.now);
+        self.engine = Engine::start(setup, self.variant.to_options(&self.broker), self.now);
         self.tell(EngineEvent::Tick);
     }
 

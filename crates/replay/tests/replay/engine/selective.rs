@@ -1,0 +1,63 @@
+//! When a run that leaves most messages in the queue replaces or cancels its consumer.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use redrive_replay::engine::{
+    Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent, Setup, Tag,
+};
+use redrive_replay::run::KeptReason;
+use rstest::rstest;
+
+use super::properties::{controls, unlimited};
+
+/// Its consumers have a prefetch of 20.
+fn open(planned: u64, requeued: u64) -> Engine {
+    let setup =
+        Setup { limits: unlimited(None), controls: controls(1_000, 10, 10), checkpoint: None, planned: None };
+    let options = EngineOptions {
+        extent: ReadExtent::WholeQueue,
+        planned: Some(planned),
+        requeued,
+        ..EngineOptions::default()
+    };
+    let mut engine = Engine::start(setup, options, Duration::ZERO);
+    engine.step([EngineEvent::Tick], Duration::ZERO);
+    engine.step([EngineEvent::Opened { ready: 1_000 }], Duration::ZERO);
+    engine
+}
+
+/// Every fourth message is selected.
+fn deliver(engine: &mut Engine, channel: u16, numbers: RangeInclusive<u64>) -> Vec<EngineCommand> {
+    let events = numbers.map(|number| {
+        let decision = match number % 4 {
+            0 => MessageAction::Publish { over_limit: false },
+            _ => MessageAction::Leave { why: KeptReason::NotSelected, name: None },
+        };
+        EngineEvent::Read { tag: Tag { pass: 1, channel, number }, bytes: 100, decision }
+    });
+    engine.step(events, Duration::ZERO)
+}
+
+fn starts_consumer(commands: &[EngineCommand]) -> bool {
+    commands.iter().any(|command| matches!(command, EngineCommand::Consume { .. }))
+}
+
+#[test]
+fn full_consumer_is_replaced_before_its_messages_are_settled_but_not_a_second_one() {
+    let mut engine = open(250, 0);
+
+    assert!(!starts_consumer(&deliver(&mut engine, 0, 1..=19)));
+    assert!(starts_consumer(&deliver(&mut engine, 0, 20..=20)));
+    assert!(!starts_consumer(&deliver(&mut engine, 1, 1..=20)));
+}
+
+#[rstest]
+#[case::all_found(5, 0, true)]
+#[case::one_missing(6, 0, false)]
+#[case::order_needs_the_rest(5, 1_000, false)]
+fn read_ends_with_its_plan(#[case] planned: u64, #[case] requeued: u64, #[case] ends: bool) {
+    let commands = deliver(&mut open(planned, requeued), 0, 1..=20);
+
+    assert_eq!(commands.contains(&EngineCommand::Cancel), ends);
+}

@@ -21,7 +21,7 @@ from benches.measurement import (
 )
 
 ANCHORS = {"inspect": "kcat", "replay": "script"}
-MAX_RATIOS = {"inspect": 2, "replay": 3.5}
+MAX_RATIO = 2
 MAX_MIB = 128
 
 
@@ -33,6 +33,7 @@ def measure_replay(command: list[str], count: int) -> Measurement:
 def run_each_once(binary: str, count: int, replay_flags: list[str]) -> dict[str, Measurement]:
     source = [f"--broker=kafka://{ADDRESS}", f"--queue={DEAD_LETTER_TOPIC}", f"--scan-limit={count}"]
     fastest = ["--yes", "--newer-than=24h", "--rate=100000", "--without-consumers", "--wait-for-returns=0s"]
+    fastest += ["--batch=10000", "--window=1000"]
     dump = ["kcat", "-C", "-b", ADDRESS, "-t", DEAD_LETTER_TOPIC, "-e", "-q", "-f", r"%p %o %k %h %s\n"]
     script = [sys.executable, str(Path(__file__).resolve().with_name("plain_replay.py"))]
     return {
@@ -49,8 +50,7 @@ def report_targets(results: dict[int, dict[str, Measurement]]) -> bool:
     are_met = True
     for name, anchor in ANCHORS.items():
         ratio = largest[name].seconds / largest[anchor].seconds
-        unit = f"times the time of {anchor}"
-        are_met &= report_target(name, ratio, unit, MAX_RATIOS[name], largest[name].peak_mib, MAX_MIB)
+        are_met &= report_target(name, ratio, f"times the time of {anchor}", MAX_RATIO, largest[name].peak_mib, MAX_MIB)
         print(
             f"From {min(results):,} to {max(results):,} records: "
             f"{largest[name].seconds / smallest[name].seconds:.1f} times the time, "

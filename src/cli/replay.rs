@@ -177,7 +177,7 @@ pub(super) struct ReplayArguments {
     #[command(flatten)]
     edit: EditArguments,
 
-    /// Maximum messages per second. Default: 10, or for a discard the highest allowed rate.
+    /// Messages per second. Default: 10, more for a discard.
     #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
     rate: Option<i32>,
 

@@ -63,9 +63,10 @@ impl ReplayTask {
             may_drop_headers: plan.may_drop_headers,
             earlier_records: run.end_offsets.clone(),
         };
-        let returns =
+        let mut returns =
             ReturnTracker::new(criteria, run.limits.scan, run.names, plan.broker.capabilities().words)
                 .unordered(plan.broker.capabilities().has_leased_reads);
+        returns.replayed_log = Some(run.from.clone());
         Self {
             plan,
             checklist: checklist.map(SharedChecklist::new),
@@ -165,7 +166,8 @@ impl ReplayTask {
 
     /// Restricts a log to the records that concern the run.
     pub(super) fn seek(&self, queue: Box<dyn DeadLetterQueue>) -> Box<dyn DeadLetterQueue> {
-        self.plan.run.log_scope().and_then(|scope| queue.seek(&scope)).unwrap_or(queue)
+        let scope = self.plan.run.log_scope().filter(|_| queue.name() == self.plan.run.from);
+        scope.and_then(|scope| queue.seek(&scope)).unwrap_or(queue)
     }
 
     /// The depth of the replayed queue, as the run counts it.

@@ -24,6 +24,8 @@ pub(crate) struct ReturnTracker {
     pub(crate) criteria: ReturnCriteria,
     /// The maximum number of messages to read.
     pub(crate) scan_limit: u64,
+    /// The log to which the criteria's end offsets belong. Some brokers have no topic ids that would show it.
+    pub(crate) replayed_log: Option<String>,
     names: SettingNames,
     /// Whether a return can be anywhere in the queue, so that each gap of a read may hide one.
     is_unordered: bool,
@@ -45,6 +47,7 @@ impl ReturnTracker {
             criteria,
             scan_limit,
             names,
+            replayed_log: None,
             is_unordered: false,
             moved: Arc::default(),
             causes: Arc::default(),
@@ -131,7 +134,12 @@ impl ReturnTracker {
         counters: Vec<ReturnCounter>,
         stop: &CancellationToken,
     ) -> Result<Vec<ReturnObservation>, ScanError> {
-        let later = self.criteria.earlier_records.clone().and_then(|end| queue.seek(&LogScope::after(end)));
+        let end = self
+            .criteria
+            .earlier_records
+            .clone()
+            .filter(|_| self.replayed_log.as_deref() == Some(queue.name()));
+        let later = end.and_then(|end| queue.seek(&LogScope::after(end)));
         let queue = later.as_deref().unwrap_or(queue);
         queue.count_ready().await?;
         if let Some(why) = self.unreachable_end(queue) {

@@ -16,7 +16,7 @@ MIN_MESSAGES = 100
 ROWS = {
     "kafka-one": Row(kafka_rows.compare_one, "inspect", 1),
     # Equal times would miss a goal of exactly 1 in half of all runs.
-    "kafka-growth": Row(kafka_rows.compare_growth, "a tenth of the records", 1.1),
+    "kafka-one-growth": Row(kafka_rows.compare_one_growth, "a tenth of the records", 1.1),
     "classic-one": Row(partial(rabbitmq_rows.compare_one, "classic"), "inspect", 1.3),
     "quorum-one": Row(partial(rabbitmq_rows.compare_one, "quorum"), "inspect", 1.3),
     "kafka-cause": Row(kafka_rows.compare_cause, "inspect", 5),
@@ -25,6 +25,7 @@ ROWS = {
     "kafka-all": Row(kafka_rows.compare_all, "plain script", 3.5),
     # 0.9 of the shovel's speed.
     "quorum-all": Row(rabbitmq_rows.compare_all, "shovel", 1 / 0.9),
+    "kafka-growth": Row(kafka_rows.compare_growth, "a tenth of the records", max_mib=128),
     "quorum-growth": Row(rabbitmq_rows.compare_growth, "a tenth of the messages", max_mib=128),
     "quorum-guard": Row(rabbitmq_rows.compare_guard, "inspect"),
     "quorum-latency": Row(rabbitmq_rows.compare_latency, "without the proxy"),

@@ -4,9 +4,9 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from benches.cost import plain_replay
 from benches.cost.commands import Redrive, select_cause
 from benches.cost.table import Comparison
-from benches.kafka import plain_replay
 from benches.kafka.topics import ADDRESS, DEAD_LETTER_TOPIC, PARTITIONS, WORK_TOPIC, fill, new_topic, replay_target
 from benches.measurement import Measurement, measure
 
@@ -35,7 +35,7 @@ def compare_one(binary: str, count: int) -> Comparison:
         return Comparison(count, 1, replay_middle_record(redrive, count), inspection)
 
 
-def compare_growth(binary: str, count: int) -> Comparison:
+def compare_one_growth(binary: str, count: int) -> Comparison:
     with filled_topic(binary, count) as redrive:
         small = replay_middle_record(redrive, count)
     with filled_topic(binary, 10 * count) as redrive:
@@ -56,3 +56,13 @@ def compare_all(binary: str, count: int) -> Comparison:
         with replay_target(records):
             anchor = measure(script)
         return Comparison(records, records, replay_and_verify(redrive, records, records), anchor)
+
+
+def replay_all(binary: str, count: int) -> Measurement:
+    with filled_topic(binary, count) as redrive:
+        return replay_and_verify(redrive, count, count)
+
+
+def compare_growth(binary: str, count: int) -> Comparison:
+    small = replay_all(binary, count)
+    return Comparison(10 * count, 10 * count, replay_all(binary, 10 * count), small)

@@ -1,18 +1,16 @@
-//! A work queue and its DLQ, with their own vhost and namespace: fills the DLQ, and runs shovels between them.
+//! A work queue and its DLQ, with their own vhost and namespace.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions, QueuePurgeOptions};
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Connection};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use redrive::broker::{AddressGuard, Endpoint, amqp};
-use reqwest::{Client, Method, StatusCode, Url};
+use reqwest::{Client, Method, Url};
 use serde_json::{Value, json};
 
-use crate::meter::{self, Meter};
 use crate::namespace::LabNamespace;
 use crate::{Result, poll};
 
@@ -29,7 +27,6 @@ const BODY: usize = 1_024;
 const PORTION: usize = 1_000;
 /// One in this number of messages has the header that a selection can match.
 pub(crate) const ONE_IN: u64 = 10;
-pub(crate) const SHOVEL_PREFETCH: u32 = 1_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A connection to the broker, and its management API.
@@ -41,16 +38,6 @@ pub(crate) struct Lab {
     client: Client,
     connection: Connection,
     channel: Channel,
-    shovels: AtomicU32,
-}
-
-/// How a shovel reaches its two queues.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Link {
-    /// Inside the broker, without a connection, which no client can do.
-    Inside,
-    /// Over two connections, as every other client.
-    Network,
 }
 
 /// The keys of a connection Secret, from the variables of `hack/dev`.
@@ -76,34 +63,14 @@ fn connection_secret() -> Result<BTreeMap<&'static str, String>> {
 }
 
 impl Lab {
-    /// Runs `measure` on the queues of a new pipeline.
+    /// Runs `measure` on the queues of a new pipeline, and deletes the lab even if `measure` fails.
     pub(crate) async fn run<T>(figure: &str, measure: impl AsyncFnOnce(&Self) -> Result<T>) -> Result<T> {
-        Self::run_empty(figure, async |lab| {
-            lab.namespace.create_pipeline(json!(connection_secret()?)).await?;
-            measure(lab).await
-        })
-        .await
-    }
-
-    /// Declares both queues as an application would. A replay without a cluster refuses a pipeline's queues.
-    pub(crate) async fn declare_queues(&self) -> Result<()> {
-        let dlq = json!({"x-queue-type": "quorum", "x-delivery-limit": -1});
-        let work_queue =
-            json!({"x-queue-type": "quorum", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": DLQ});
-        for (name, arguments) in [(DLQ, dlq), (WORK_QUEUE, work_queue)] {
-            let queue = json!({"durable": true, "arguments": arguments});
-            self.call(Method::PUT, &format!("/api/queues/{}/{name}", self.vhost), &queue).await?;
-        }
-        Ok(())
-    }
-
-    /// Runs `measure` in a new lab without queues, and deletes the lab even if `measure` fails.
-    pub(crate) async fn run_empty<T>(
-        figure: &str,
-        measure: impl AsyncFnOnce(&Self) -> Result<T>,
-    ) -> Result<T> {
         let lab = Self::create(format!("bench-{figure}-{}", std::process::id())).await?;
-        let result = measure(&lab).await;
+        let run = async {
+            lab.namespace.create_pipeline(json!(connection_secret()?)).await?;
+            measure(&lab).await
+        };
+        let result = run.await;
         let deleted = lab.call(Method::DELETE, &format!("/api/vhosts/{}", lab.vhost), &Value::Null).await;
         let deleted = deleted.and(lab.namespace.delete().await);
         result.and_then(|value| deleted.map(|()| value))
@@ -128,16 +95,7 @@ impl Lab {
         let connection = amqp::connect(&endpoint, &guard, &vhost, "redrive bench").await?;
         let channel = connection.create_channel().await?;
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
-        Ok(Self {
-            namespace,
-            vhost,
-            endpoint,
-            uri,
-            client,
-            connection,
-            channel,
-            shovels: AtomicU32::default(),
-        })
+        Ok(Self { namespace, vhost, endpoint, uri, client, connection, channel })
     }
 
     /// Purges the work queue, and adds dead letters until the DLQ has `count`.
@@ -175,35 +133,6 @@ impl Lab {
     pub(crate) async fn await_depth(&self, queue: &str, count: u64) -> Result<()> {
         let what = format!("{count} messages in queue {queue}");
         poll(&what, POLL_INTERVAL, async || Ok((self.ready(queue).await? == count).then_some(()))).await
-    }
-
-    /// Moves all messages to an empty queue with the broker's shovel, and returns the duration.
-    pub(crate) async fn shovel(&self, from: &str, to: &str, link: Link) -> Result<Duration> {
-        let (vhost, count) = (&self.vhost, self.ready(from).await?);
-        let uri = match link {
-            Link::Inside => format!("amqp:///{vhost}"),
-            Link::Network => format!("{}/{vhost}", std::env::var(AMQP_URI)?),
-        };
-        // The broker does not start a shovel with the name of one that has ended.
-        let number = self.shovels.fetch_add(1, Ordering::Relaxed);
-        let name = format!("bench-{}-{number}", std::process::id());
-        let path = format!("/api/parameters/shovel/{vhost}/{name}");
-        let definition = json!({"value": {
-            "src-protocol": "amqp091", "src-uri": uri, "src-queue": from,
-            "src-prefetch-count": SHOVEL_PREFETCH, "src-delete-after": "queue-length",
-            "dest-protocol": "amqp091", "dest-uri": uri, "dest-queue": to,
-            "ack-mode": "on-confirm",
-        }});
-        let meter = Meter::start(None);
-        let began = Instant::now();
-        self.call(Method::PUT, &path, &definition).await?;
-        self.await_depth(to, count).await?;
-        let took = began.elapsed();
-        eprintln!("    shovel, {link:?}: {took:.2?}, {}", meter::text(&meter.used()));
-        while self.client.get(self.uri.join(&path)?).send().await?.status() != StatusCode::NOT_FOUND {
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-        Ok(took)
     }
 
     async fn call(&self, method: Method, path: &str, body: &Value) -> Result<()> {

@@ -1,9 +1,8 @@
-//! Benchmarks a replay against the broker's own shovel, in one run on one machine.
+//! Benchmarks the memory and the rate of a replay worker.
 //!
 //! Needs the cluster and the broker of `hack/dev`, with the CRDs installed. Absolute times on a busy machine mean
 //! little: read the ratios.
 
-mod command;
 mod lab;
 #[path = "../operator/meter.rs"]
 mod meter;
@@ -20,8 +19,7 @@ mod worker;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use command::{MeasuredCommand, run_command};
-use lab::{DLQ, Lab, Link, WORK_QUEUE};
+use lab::{DLQ, Lab, WORK_QUEUE};
 use publish_proxy::PublishProxy;
 use redrive::replay::run::ReadResources;
 use redrive_testkit::test_cluster;
@@ -34,23 +32,17 @@ use worker::{MeasuredReplay, run_replay};
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
-const USAGE: &str = "figures: shovel memory sizes rate; none means all";
+const USAGE: &str = "figures: memory sizes rate; none means all";
 
 /// The size of the largest exact plan.
 const MANY: u64 = 100_000;
 const A_MILLION: u64 = MANY * lab::ONE_IN;
-/// The number of rounds, each with shovels and a replay. The round with the median ratio counts.
-const ROUNDS: usize = 3;
 /// The duration of a rate measurement. At the highest rate it gives the largest exact plan.
 const RATE_SECONDS: u64 = 50;
 /// The default of `pace.batch`.
 const DEFAULT_BATCH: u16 = 50;
-/// The minimum speed, relative to a shovel over connections.
-const MIN_RATIO: f64 = 1.0;
 /// In MiB.
 const MAX_WORKER_MEMORY: f64 = 64.0;
-/// In MiB.
-const MAX_COMMAND_MEMORY: f64 = 100.0;
 const TIMEOUT: Duration = Duration::from_secs(1_800);
 
 fn main() -> ExitCode {
@@ -77,7 +69,7 @@ fn main() -> ExitCode {
 /// Measures and prints the requested figures. Returns whether none is broken.
 async fn measure(wanted: &[String]) -> Result<bool> {
     if let Some(unknown) =
-        wanted.iter().find(|figure| !["shovel", "memory", "sizes", "rate"].contains(&figure.as_str()))
+        wanted.iter().find(|figure| !["memory", "sizes", "rate"].contains(&figure.as_str()))
     {
         return Err(format!("there is no figure {unknown:?}\n{USAGE}").into());
     }
@@ -89,9 +81,6 @@ async fn measure(wanted: &[String]) -> Result<bool> {
 }
 
 async fn collect_figures(wants: impl Fn(&str) -> bool, figures: &mut Vec<Figure>) -> Result<()> {
-    if wants("shovel") {
-        Lab::run_empty("shovel", async |lab| against_shovel(lab, figures).await).await?;
-    }
     if wants("memory") {
         Lab::run("memory", async |lab| memory(lab, figures).await).await?;
     }
@@ -139,43 +128,6 @@ async fn run_at_full_speed(lab: &Lab, select: Value, selected: u64) -> Result<Me
         return Err(format!("the plan of {selected} messages has no cut-off: {:?}", replay.plan).into());
     }
     Ok(replay)
-}
-
-struct Round {
-    command: MeasuredCommand,
-    inside: Duration,
-    network: Duration,
-}
-
-async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
-    lab.declare_queues().await?;
-    let mut rounds = Vec::new();
-    for number in 1..=ROUNDS {
-        eprintln!("  round {number}");
-        lab.fill(MANY).await?;
-        let network = lab.shovel(DLQ, WORK_QUEUE, Link::Network).await?;
-        // This shovel also refills the DLQ.
-        let inside = lab.shovel(WORK_QUEUE, DLQ, Link::Inside).await?;
-        rounds.push(Round { command: run_command(lab, MANY).await?, inside, network });
-    }
-    // Inside the broker a shovel needs no connection: no client can be as cheap.
-    for (link, limit) in [(Link::Inside, None), (Link::Network, Some(MIN_RATIO))] {
-        let shovel = |round: &Round| if link == Link::Network { round.network } else { round.inside };
-        let ratio = |round: &Round| shovel(round).div_duration_f64(round.command.time);
-        rounds.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
-        let median = &rounds[ROUNDS / 2];
-        figures.push(Figure {
-            what: format!("{MANY} messages of 1 KiB, the whole command, shovel: {link:?}"),
-            ours: format!("{:.1?}", median.command.time),
-            reference: format!("shovel {:.1?}", shovel(median)),
-            ratio: Some(ratio(median)),
-            limit: limit.map_or_else(String::new, |least| format!("≥ {least:.1}×")),
-            verdict: limit.map_or(Verdict::Shown, |least| Verdict::below(least / ratio(median), 1.0)),
-        });
-    }
-    let peak = rounds.iter().map(|round| round.command.peak).fold(0.0, f64::max);
-    figures.push(Figure::quantity("… the command's peak", peak, "MiB", Some(MAX_COMMAND_MEMORY)));
-    Ok(())
 }
 
 async fn memory(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {

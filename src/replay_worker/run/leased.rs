@@ -18,7 +18,6 @@ pub(super) fn to_leased_run(
     let has_passed_test = saved.state == Some(ProgressState::Running) && saved.moved() > test_messages;
     let most = plan.shown.max_messages().min(plan.limit().unwrap_or(i64::MAX));
     LeasedRun {
-        planned: plan.shown.exact.as_ref().map(|exact| exact.messages.unsigned_abs()),
         failure_time: transfer.failure_time(),
         tests_first: ReplayOperation::of(&plan.run) == ReplayOperation::Replay
             && transfer.failure_time().is_some()

@@ -77,8 +77,10 @@ impl TransferRun {
         let (output, inbox) = SessionOutput::with_inbox();
         let (classified_sender, classified) = mpsc::channel(CLASSIFIED_CAPACITY);
         let fence = Arc::default();
-        let leased =
-            options.extent.leased().map(|run| LeasedClassification::new(run, journal.keeps_messages()));
+        let leased = options
+            .extent
+            .leased()
+            .map(|_| LeasedClassification::new(options.planned.is_some(), journal.keeps_messages()));
         let classification = Classification {
             parts,
             transfer: transfer.clone(),

@@ -215,8 +215,8 @@ impl Flow {
             return;
         }
         let singles = if options.has_unbatched_acks { MAX_SINGLE_ACKS } else { usize::MAX };
-        let acked = pass.ledger.acks(singles, &mut outbox.commands);
-        // The total is 0 if all recorded messages are behind one that is still in flight.
+        let acked = pass.ledger.acks(singles, pass.ack_limit(), &mut outbox.commands);
+        // The total is 0 if all recorded messages are behind one that is still in flight, or above the limit.
         if acked.total() > 0 {
             self.recorded_since = (pass.ledger.recorded() > 0).then_some(now);
             pass.counts.acked += acked.total();

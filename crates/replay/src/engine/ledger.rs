@@ -41,6 +41,13 @@ impl LedgerSlot {
     }
 }
 
+/// The maximum number of messages to acknowledge on one channel.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct AckLimit {
+    pub(super) channel: u16,
+    pub(super) messages: usize,
+}
+
 #[derive(Debug, Default)]
 struct LedgerChannel {
     /// The delivery tag of the first slot.
@@ -143,12 +150,15 @@ impl Ledger {
     pub(super) fn acks(
         &mut self,
         mut singles: usize,
+        limit: Option<AckLimit>,
         commands: &mut Vec<EngineCommand>,
     ) -> AcknowledgedMessages {
         let mut acked = AcknowledgedMessages::default();
         for (index, channel) in (0u16..).zip(&mut self.channels) {
             let count = acked.total();
-            channel.acks(index, &mut singles, &mut acked, commands);
+            let most =
+                limit.filter(|limit| limit.channel == index).map_or(usize::MAX, |limit| limit.messages);
+            channel.acks(index, most, &mut singles, &mut acked, commands);
             self.unacked -= acked.total() - count;
             channel.unacked -= acked.total() - count;
         }
@@ -168,6 +178,7 @@ impl LedgerChannel {
     fn acks(
         &mut self,
         index: u16,
+        mut most: usize,
         singles: &mut usize,
         acked: &mut AcknowledgedMessages,
         commands: &mut Vec<EngineCommand>,
@@ -178,7 +189,8 @@ impl LedgerChannel {
         let mut prefix = None;
         while let Some(slot) = self.slots.front().copied() {
             match slot.state {
-                MessageState::Recorded => {
+                MessageState::Recorded if most > 0 => {
+                    most -= 1;
                     count(slot, acked);
                     prefix = Some(self.first);
                 }
@@ -195,7 +207,7 @@ impl LedgerChannel {
         self.recorded.retain(|number| *number >= first);
         let front = self.slots.front().map(|slot| slot.state);
         if matches!(front, Some(MessageState::Held | MessageState::Waiting)) {
-            let now = self.recorded.len().min(*singles);
+            let now = self.recorded.len().min(*singles).min(most);
             *singles -= now;
             for number in self.recorded.drain(..now) {
                 let slot = usize::try_from(number - first).ok().and_then(|at| self.slots.get_mut(at));

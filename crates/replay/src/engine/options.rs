@@ -115,8 +115,6 @@ impl ReadExtent {
 /// A run from a queue that has no order, no lock and only approximate counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LeasedRun {
-    /// The number of messages in an exact plan.
-    pub planned: Option<u64>,
     /// How long a moved message takes to be a dead letter again, if that is known.
     pub failure_time: Option<Duration>,
     /// Whether test messages precede all others.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use self::leased::LeasedPass;
 use super::event::{EngineCommand, MessageAction, Tag};
-use super::ledger::{Ledger, LedgerSlot, MessageState};
+use super::ledger::{AckLimit, Ledger, LedgerSlot, MessageState};
 use super::options::ReadExtent;
 use super::outbox::Outbox;
 use super::prefetch::{self, MessageMemory};
@@ -62,6 +62,8 @@ pub(super) struct Pass {
     pub(super) last_read: Duration,
     /// Ready messages at its beginning.
     pub(super) ready: u64,
+    /// The ready messages, and those that have overtaken them. Its consumers get no credit for more.
+    deliverable: u64,
     /// Messages that the run has moved before this pass.
     moved_before: u64,
     /// The maximum number of messages to read.
@@ -89,8 +91,14 @@ impl Pass {
         let moved = progress.moved();
         let remaining = progress.remaining();
         let scan = progress.limits.scan.saturating_sub(moved);
-        let next =
-            Self { number: self.number + 1, began: now, ready, moved_before: moved, ..Self::default() };
+        let next = Self {
+            number: self.number + 1,
+            began: now,
+            ready,
+            deliverable: ready,
+            moved_before: moved,
+            ..Self::default()
+        };
         if progress.extent.leased().is_some() {
             return Self {
                 limit: scan,
@@ -182,6 +190,7 @@ impl Pass {
             let scan = scan.saturating_sub(self.moved_before);
             self.is_scan_limited |= limit > scan;
             self.limit = limit.min(scan);
+            self.deliverable = self.deliverable.max(self.limit);
             self.counts.overtaking = self.counts.newer;
         }
     }
@@ -236,6 +245,7 @@ impl Pass {
         }
 
         let is_done = if self.awaits_returns { self.counts.read >= self.limit } else { self.is_read() };
+        let is_done = is_done || self.undelivered() == Some(0);
         if (is_settled || is_done) && (self.is_leased() || self.can_cancel_in_order(progress.requeued)) {
             self.cancel(outbox);
         } else if self.is_consumer_used_up(progress) {
@@ -245,6 +255,20 @@ impl Pass {
             self.consumer.channel += 1;
             self.consume(progress, window, outbox);
         }
+    }
+
+    /// The messages that the queue is known to have for this pass. `None` for a leased queue, which has no order.
+    fn undelivered(&self) -> Option<u64> {
+        (!self.is_leased()).then(|| self.deliverable.saturating_sub(self.counts.received))
+    }
+
+    /// Each acknowledgement lets the broker deliver another message. Without credit beyond the known messages, the
+    /// consumer is full after the last of them, and no new dead letter is in transit when it is cancelled.
+    pub(super) fn ack_limit(&self) -> Option<AckLimit> {
+        let PassConsumer { state, channel, prefetch } = self.consumer;
+        let credit = u64::from(prefetch).saturating_sub(self.ledger.unacked_on(channel));
+        let messages = self.undelivered().filter(|_| state == ConsumerState::Active)?.saturating_sub(credit);
+        Some(AckLimit { channel, messages: usize::try_from(messages).unwrap_or(usize::MAX) })
     }
 
     /// Whether no delivery is in transit, because the consumer has its whole prefetch.
@@ -265,11 +289,11 @@ impl Pass {
 
     /// Whether the queue keeps its order if the consumer is cancelled now.
     ///
-    /// The broker moves deliveries that are in transit to a cancelled consumer to the end of the queue. None is in
-    /// transit if the prefetch is used up, or the queue is read to its end. The pass must also have received all
-    /// messages that were `requeued` before: unread ones would stay in front of those that it requeues.
+    /// The broker requeues deliveries that are in transit to a cancelled consumer out of order. None is in transit if
+    /// the prefetch is used up, as it is after the last known message. The pass must also have received all messages
+    /// that were `requeued` before: unread ones would stay in front of those that it requeues.
     fn can_cancel_in_order(&self, requeued: u64) -> bool {
-        self.counts.received >= requeued && (self.is_consumer_full() || self.counts.received >= self.ready)
+        self.counts.received >= requeued && self.is_consumer_full()
     }
 
     pub(super) fn cancel(&mut self, outbox: &mut Outbox) {
@@ -292,7 +316,8 @@ impl Pass {
         let unread = self.limit.max(progress.requeued).saturating_sub(self.counts.received);
         let prefetch = prefetch::for_window(window, resources)
             .max(prefetch::for_held(self.ledger.unacked(), mean_size))
-            .max(prefetch::for_channels(channel, resources.channels, unread));
+            .max(prefetch::for_channels(channel, resources.channels, unread))
+            .min(self.undelivered().unwrap_or(u64::MAX).max(1));
         self.consumer.prefetch = u16::try_from(prefetch).unwrap_or(u16::MAX);
         outbox.push(EngineCommand::Consume { pass: self.number, channel, prefetch: self.consumer.prefetch });
     }

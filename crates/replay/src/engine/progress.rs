@@ -69,7 +69,7 @@ impl RunProgress {
 
     /// Messages before the fence that are not counted as moved. In a leased queue, only an exact plan bounds them.
     pub(super) fn remaining(&self) -> u64 {
-        let total = self.extent.leased().map_or(self.at_start(), |run| run.planned.unwrap_or(u64::MAX));
+        let total = self.extent.leased().map_or(self.at_start(), |_| self.planned.unwrap_or(u64::MAX));
         total.saturating_sub(self.moved())
     }
 
@@ -86,7 +86,7 @@ impl RunProgress {
         let could_exceed = match self.extent {
             ReadExtent::AtStart | ReadExtent::AtPlan => selected > limit,
             ReadExtent::WholeQueue => false,
-            ReadExtent::UntilDrained(run) => run.planned.is_none(),
+            ReadExtent::UntilDrained(_) => self.planned.is_none(),
         };
         let uncounted = if could_exceed { self.estimate.uncounted() } else { 0 };
         self.moved() + unsettled + uncounted >= limit

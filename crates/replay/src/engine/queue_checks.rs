@@ -79,14 +79,14 @@ impl QueueChecks {
     }
 
     /// Whether the next batch may begin. It waits for a check of the previous batch, or else the replay guard would
-    /// trip one batch late. A batch that `lasts` less than a check overlaps with the check instead.
+    /// trip one batch late. A batch that `lasts` no longer than a check overlaps with the check instead.
     pub(super) fn permit_batch(&mut self, state: DepthCheck, lasts: Duration, outbox: &mut Outbox) -> bool {
         if self.covers_last_batch || self.pending.is_some() {
             return self.covers_last_batch;
         }
         if self.last_request.is_none_or(|last| last + MIN_INTERVAL <= state.time) {
             self.request(state, true, outbox);
-            return self.has_answer && lasts < MIN_INTERVAL;
+            return self.has_answer && lasts <= MIN_INTERVAL;
         }
         self.has_answer
     }

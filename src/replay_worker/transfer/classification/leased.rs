@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use redrive_replay::engine::{LeasedRun, MessageAction, Tag};
+use redrive_replay::engine::{MessageAction, Tag};
 use redrive_replay::message::Message;
 use redrive_replay::results::returns::ReturnKey;
 use redrive_replay::run::{KeptReason, RunFence};
@@ -18,8 +18,8 @@ pub(in crate::replay_worker::transfer) struct LeasedClassification {
 }
 
 impl LeasedClassification {
-    pub(in crate::replay_worker::transfer) fn new(run: LeasedRun, keeps_messages: bool) -> Self {
-        Self { blocked: run.planned.is_none().then(BlockedGroups::default), keeps_messages }
+    pub(in crate::replay_worker::transfer) fn new(has_exact_plan: bool, keeps_messages: bool) -> Self {
+        Self { blocked: (!has_exact_plan).then(BlockedGroups::default), keeps_messages }
     }
 }
 

@@ -74,7 +74,7 @@ impl LeasedGuard {
 
 impl GuardStateMachine {
     pub(in crate::engine) fn use_leases(&mut self, run: LeasedRun, guard: &RunGuard) {
-        let LeasedRun { failure_time, tests_first, .. } = run;
+        let LeasedRun { failure_time, tests_first } = run;
         self.leased =
             Some(LeasedGuard { failure_time, is_precaution: tests_first, ..LeasedGuard::default() });
         if tests_first {

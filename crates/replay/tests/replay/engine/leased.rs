@@ -36,14 +36,13 @@ fn setup() -> Setup {
     }
 }
 
-fn untested(planned: Option<u64>) -> LeasedRun {
-    LeasedRun { planned, failure_time: Some(FAILURE_TIME), tests_first: false }
-}
+const UNTESTED: LeasedRun = LeasedRun { failure_time: Some(FAILURE_TIME), tests_first: false };
+const TESTED: LeasedRun = LeasedRun { tests_first: true, ..UNTESTED };
 
 /// A replay of the whole queue that begins with a test.
 fn guarded(queue: LeasedQueue) -> LeasedReplay {
     let planned = (!queue.is_one_group).then_some(queue.visible.len() as u64);
-    LeasedReplay::new(queue, setup(), LeasedRun { tests_first: true, ..untested(planned) })
+    LeasedReplay::new(queue, setup(), TESTED, planned)
 }
 
 fn run_until_paused(replay: &mut LeasedReplay) -> String {
@@ -60,7 +59,7 @@ fn wrong_count_changes_no_result(
 ) {
     let mut queue = LeasedQueue { wrong_count: Some(count), ..queue(300, 200) };
     queue.visible.rotate_left(150);
-    let mut replay = LeasedReplay::new(queue, setup(), untested(planned));
+    let mut replay = LeasedReplay::new(queue, setup(), UNTESTED, planned);
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
     assert_eq!(
         *replay.engine.counts(),
@@ -71,7 +70,7 @@ fn wrong_count_changes_no_result(
 
 #[test]
 fn pass_ends_with_its_last_planned_message() {
-    let mut replay = LeasedReplay::new(queue(3, 1_000), setup(), untested(Some(3)));
+    let mut replay = LeasedReplay::new(queue(3, 1_000), setup(), UNTESTED, Some(3));
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
     assert_eq!(replay.deliveries, 3);
 }
@@ -79,7 +78,7 @@ fn pass_ends_with_its_last_planned_message() {
 #[test]
 fn hidden_messages_have_not_disappeared() {
     let queue = LeasedQueue { has_hidden_messages: true, ..queue(6, 0) };
-    let mut replay = LeasedReplay::new(queue, setup(), untested(Some(10)));
+    let mut replay = LeasedReplay::new(queue, setup(), UNTESTED, Some(10));
     assert_eq!(replay.finish(), ReplayOutcome::CompletedWithFailures);
     assert_eq!(replay.engine.counts().disappeared, 0);
 }
@@ -87,7 +86,7 @@ fn hidden_messages_have_not_disappeared() {
 #[test]
 fn group_is_drained_only_when_no_acknowledgement_can_uncover_more() {
     let mut replay =
-        LeasedReplay::new(LeasedQueue { is_one_group: true, ..queue(95, 30) }, setup(), untested(None));
+        LeasedReplay::new(LeasedQueue { is_one_group: true, ..queue(95, 30) }, setup(), UNTESTED, None);
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
     assert_eq!(replay.moved(), 95);
 }
@@ -97,7 +96,7 @@ fn scan_limit_ends_a_pass_that_is_not_drained() {
     let mut setup = setup();
     setup.limits.scan = 30;
     assert_eq!(
-        LeasedReplay::new(queue(5, 100), setup, untested(None)).finish(),
+        LeasedReplay::new(queue(5, 100), setup, UNTESTED, None).finish(),
         ReplayOutcome::ScanLimitReached
     );
 }
@@ -112,7 +111,7 @@ fn restarted(replayed: u64, under_way: u64) -> Setup {
 
 #[test]
 fn restarted_worker_reads_nothing_if_the_plan_is_done() {
-    let mut replay = LeasedReplay::new(queue(0, 50), restarted(10, 0), untested(Some(10)));
+    let mut replay = LeasedReplay::new(queue(0, 50), restarted(10, 0), UNTESTED, Some(10));
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
     assert_eq!(replay.deliveries, 0);
 }
@@ -121,7 +120,7 @@ fn restarted_worker_reads_nothing_if_the_plan_is_done() {
 fn restarted_worker_counts_uncounted_messages_against_the_limit_of_its_groups() {
     let mut setup = restarted(20, 15);
     setup.limits.messages = Some(40);
-    let mut replay = LeasedReplay::new(queue(100, 0), setup, untested(None));
+    let mut replay = LeasedReplay::new(queue(100, 0), setup, UNTESTED, None);
     replay.finish();
     assert_eq!(replay.moved(), 25);
 }
@@ -243,7 +242,7 @@ fn pass_that_holds_all_planned_messages_pauses_at_the_first_returns() {
     let mut setup = setup();
     setup.controls.pace.window = 1_000;
     let queue = LeasedQueue { fails: Some(|_| true), ..queue(1_200, 0) };
-    let mut replay = LeasedReplay::new(queue, setup, untested(Some(1_200)));
+    let mut replay = LeasedReplay::new(queue, setup, UNTESTED, Some(1_200));
     run_until_paused(&mut replay);
     // 900 messages move before the first one has failed.
     assert!(replay.moved() < 950, "{}", replay.moved());
@@ -253,7 +252,7 @@ fn pass_that_holds_all_planned_messages_pauses_at_the_first_returns() {
 fn guarded_groups(groups: usize, size: usize) -> LeasedReplay {
     let visible = (0..groups).flat_map(|group| repeat_n(DeadLetter::InGroup(group), size)).collect();
     let queue = LeasedQueue { visible, ..queue(0, 0) };
-    LeasedReplay::new(queue, setup(), LeasedRun { tests_first: true, ..untested(None) })
+    LeasedReplay::new(queue, setup(), TESTED, None)
 }
 
 #[rstest]

@@ -62,9 +62,10 @@ pub(super) struct LeasedReplay {
 }
 
 impl LeasedReplay {
-    pub(super) fn new(queue: LeasedQueue, setup: Setup, run: LeasedRun) -> Self {
+    pub(super) fn new(queue: LeasedQueue, setup: Setup, run: LeasedRun, planned: Option<u64>) -> Self {
         let now = Duration::from_secs(1_800_000_000);
-        let options = EngineOptions { extent: ReadExtent::UntilDrained(run), ..EngineOptions::default() };
+        let options =
+            EngineOptions { extent: ReadExtent::UntilDrained(run), planned, ..EngineOptions::default() };
         Self {
             engine: Engine::start(setup, options, now),
             depths: [(Duration::ZERO, queue.visible.len() as u64)].into(),

@@ -61,8 +61,8 @@ pub(crate) struct Broker {
     /// Whether messages were requeued behind earlier requeued ones, which changes their order.
     pub(crate) disordered: bool,
     returning: bool,
-    /// The messages that were ready when the queue was opened, and are not delivered yet.
-    unread: usize,
+    /// The checks since the last delivery that have found no ready messages.
+    empty_checks: u32,
     /// Whether a check has reported no ready messages although there were some.
     misled: bool,
 }
@@ -97,7 +97,7 @@ impl Broker {
             lost: false,
             disordered: false,
             returning: false,
-            unread: 0,
+            empty_checks: 0,
             misled: false,
         }
     }
@@ -208,6 +208,7 @@ impl Broker {
 
     fn check_queues(&mut self, number: CommandNumber) {
         let ready = (self.returned.len() + self.ready.len()) as u64;
+        self.empty_checks += u32::from(ready == 0);
         let target = Some(TargetQueueState { ready: 0, consumers: 1 });
         self.answers.push_back(EngineEvent::QueuesChecked { number, ready, target });
         if let Some(capacity) = &mut self.capacity {
@@ -238,19 +239,19 @@ impl Broker {
         self.capacity.iter_mut().for_each(TargetCapacity::revoke);
         // Replaces the answer to any pending `Open`.
         self.answers.retain(|answer| !matches!(answer, EngineEvent::Opened { .. }));
-        self.unread = self.returned.len() + self.ready.len();
-        self.answers.push_back(EngineEvent::Opened { ready: self.unread as u64 });
+        let ready = (self.returned.len() + self.ready.len()) as u64;
+        self.answers.push_back(EngineEvent::Opened { ready });
     }
 
-    /// Asserts that no delivery is in flight when a consumer is cancelled, because it would be requeued at the end of
-    /// the queue. Messages that were dead-lettered after the opening are at the end anyway.
+    /// Asserts that no delivery is in flight when a consumer is cancelled, because it would be requeued out of order.
+    /// A new dead letter can arrive at any time, so only a queue that has stayed empty excuses unused credit.
     fn check_nothing_comes(&self) {
         let Some(consumer) = &self.consumer else { return };
         let channel = consumer.channel;
         let covered = self.acks.iter().filter(|(of, _)| *of == channel).count();
         let unacked = self.unacked.range((channel, 0)..=(channel, u64::MAX)).count();
         assert!(
-            unacked - covered >= consumer.prefetch || self.unread == 0 || self.misled,
+            unacked - covered >= consumer.prefetch || self.empty_checks >= 2 || self.misled,
             "cancelled with {} of {} held: others may be on their way",
             unacked - covered,
             consumer.prefetch
@@ -336,7 +337,7 @@ impl Broker {
             return None;
         }
         let id = self.returned.pop_front().or_else(|| self.ready.pop_front())?;
-        self.unread = self.unread.saturating_sub(1);
+        self.empty_checks = 0;
         let number = self.numbers.entry(channel).or_default();
         *number += 1;
         let tag = Tag { pass, channel, number: *number };
@@ -358,7 +359,6 @@ impl Broker {
     /// Another client moves all undelivered messages to the target.
     pub(crate) fn is_emptied(&mut self) {
         let taken = self.returned.drain(..).chain(self.ready.drain(..));
-        self.unread = 0;
         self.target.extend(taken.map(|id| (id, 1)));
     }
 

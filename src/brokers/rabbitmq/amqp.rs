@@ -163,12 +163,17 @@ pub async fn declared_all(
         let answer = declared_over(&mut channel, connection, endpoint, vhost, &queue).await;
         answers.push((queue, answer));
     }
+    close_channel(channel).await;
+    answers
+}
+
+/// Closes the channel of [`declared_over`], and waits at most [`CLOSING`] for the broker's reply.
+pub(super) async fn close_channel(channel: Option<Channel>) {
     if let Some(channel) = channel
         && let Ok(Err(error)) = timeout(CLOSING, channel.close(200, "OK".into())).await
     {
         tracing::debug!(%error, "the channel was closed already");
     }
-    answers
 }
 
 /// Closes a connection, and waits at most [`CLOSING`] for the broker's reply.
@@ -233,7 +238,7 @@ pub async fn ready_count(
 }
 
 /// Declares one queue passively. Opens `channel` if it is `None`, and resets it to `None` if it may have been closed.
-async fn declared_over(
+pub(super) async fn declared_over(
     channel: &mut Option<Channel>,
     connection: &Connection,
     endpoint: &Endpoint,

@@ -5,5 +5,6 @@
 mod archive;
 mod command;
 mod ledger;
+mod order;
 mod route_changes;
 mod routes;

@@ -108,11 +108,14 @@ impl QueueCounter {
     /// # Errors
     /// As [`Self::settled`].
     pub(super) async fn requeue(&self, channels: &Channels, held: Vec<Requeue>) -> Result<(), BrokerError> {
+        if held.is_empty() {
+            return Ok(());
+        }
+        channels.wait_for_buffered_acks().await;
+        let mut ready = self.ready().await?;
         for Requeue { channel, messages } in held {
-            channels.wait_for_buffered_acks().await;
-            let before = self.ready().await?;
             self.from.call("requeue messages", channels.close(channel)).await?;
-            self.settled(before + messages).await?;
+            ready = self.settled(ready + messages).await?;
         }
         Ok(())
     }

@@ -2,8 +2,8 @@
 //! the safety checks.
 //!
 //! It consumes without acknowledging, a portion at a time, each with its own consumer and channel. The consumer is
-//! cancelled when its portion has arrived. At the end the channels are closed in order, each after the broker has
-//! requeued the messages of the previous one.
+//! cancelled when its portion has arrived. At the end the channels are closed in their [`requeue_order`], each after
+//! the broker has requeued the messages of the previous one.
 //!
 //! `basic.nack` would not keep the order: 4.0.5 puts messages before or behind all others, depending on how many nacks
 //! are pending, and 4.3.6 mixes the messages of several consumers once more than a few thousand are pending.
@@ -76,6 +76,17 @@ pub struct QueueRead<'a> {
     pub stop: &'a CancellationToken,
 }
 
+/// The order in which to close channels, given in the order of their deliveries.
+///
+/// A classic queue searches each position from its head (`rabbit_variable_queue:requeue_merge/5`). It finds them
+/// immediately if the last messages are requeued first, and otherwise takes quadratic time.
+pub(super) fn requeue_order<T>(mut channels: Vec<T>, appends_requeued: bool) -> Vec<T> {
+    if !appends_requeued {
+        channels.reverse();
+    }
+    channels
+}
+
 /// A channel and its unacknowledged messages.
 struct HeldChannel {
     channel: Channel,
@@ -115,7 +126,8 @@ impl QueueRead<'_> {
         let count = held.iter().map(|held| held.messages).sum();
         let is_at_limit = read.is_ok() && count >= self.limit;
         let ready_at_limit = if is_at_limit { self.ready().await } else { Ok(0) };
-        let requeued = self.requeue(held, max_length).await;
+        let mut counting = None;
+        let requeued = self.requeue(held, max_length, &mut counting).await;
         if let Err(ScanError::Broker(BrokerError::Unreadable { action })) = read {
             return Err(BrokerError::Unreadable {
                 action: format!("{action} after its first {count} messages"),
@@ -131,7 +143,8 @@ impl QueueRead<'_> {
             ..ReadCounts::default()
         };
         let expected = counts.ready_at_start - counts.expired_or_taken();
-        let ready = self.wait_until_ready(u32::try_from(expected).unwrap_or(before)).await?;
+        let ready = self.wait_until_ready(u32::try_from(expected).unwrap_or(before), &mut counting).await?;
+        amqp::close_channel(counting).await;
         if self.stop.is_cancelled() {
             return Err(ScanError::Cancelled);
         }
@@ -282,14 +295,20 @@ impl QueueRead<'_> {
     }
 
     /// Each channel's messages are ready again before the next channel is closed. Returns the number of messages for
-    /// which new arrivals have left no room.
-    async fn requeue(&self, held: Vec<HeldChannel>, max_length: Option<u32>) -> Result<u64, ScanError> {
+    /// which new arrivals have left no room. All counts share the channel `counting`, which saves two round trips each.
+    async fn requeue(
+        &self,
+        held: Vec<HeldChannel>,
+        max_length: Option<u32>,
+        counting: &mut Option<Channel>,
+    ) -> Result<u64, ScanError> {
         let mut pushed_out = 0;
-        for HeldChannel { channel, messages, .. } in held {
+        let mut ready = self.ready_over(counting).await?;
+        for HeldChannel { channel, messages, .. } in requeue_order(held, self.appends_requeued) {
             let more = u32::try_from(messages).unwrap_or(u32::MAX);
-            let expected = self.ready().await?.saturating_add(more);
+            let expected = ready.saturating_add(more);
             self.with_timeout(channel.close(200, "OK".into())).await?;
-            let ready = self.wait_until_ready(expected.min(max_length.unwrap_or(u32::MAX))).await?;
+            ready = self.wait_until_ready(expected.min(max_length.unwrap_or(u32::MAX)), counting).await?;
             if max_length.is_some() {
                 pushed_out += u64::from(expected.saturating_sub(ready));
             }
@@ -298,10 +317,14 @@ impl QueueRead<'_> {
     }
 
     /// Waits until `expected` messages are ready, and returns the last count. Times out if another client takes some.
-    async fn wait_until_ready(&self, expected: u32) -> Result<u32, ScanError> {
+    async fn wait_until_ready(
+        &self,
+        expected: u32,
+        counting: &mut Option<Channel>,
+    ) -> Result<u32, ScanError> {
         let start = Instant::now();
         loop {
-            let ready = self.ready().await?;
+            let ready = self.ready_over(counting).await?;
             if ready >= expected || start.elapsed() >= REQUEUE_TIMEOUT {
                 return Ok(ready);
             }
@@ -312,6 +335,12 @@ impl QueueRead<'_> {
     async fn ready(&self) -> Result<u32, ScanError> {
         let ready = amqp::ready_count(self.connection, self.endpoint, self.vhost, self.queue).await?;
         ready.ok_or_else(|| self.ended())
+    }
+
+    async fn ready_over(&self, channel: &mut Option<Channel>) -> Result<u32, ScanError> {
+        let declared =
+            amqp::declared_over(channel, self.connection, self.endpoint, self.vhost, self.queue).await?;
+        Ok(declared.ok_or_else(|| self.ended())?.ready)
     }
 
     async fn with_timeout<T>(&self, call: impl Future<Output = lapin::Result<T>>) -> Result<T, ScanError> {

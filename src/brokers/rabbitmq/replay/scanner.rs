@@ -162,7 +162,7 @@ impl Scanner {
             limit,
             consumer_timeout: (is_quorum && self.broker.has_timeout_per_consumer())
                 .then_some(CONSUMER_TIMEOUT),
-            appends_requeued: is_quorum,
+            appends_requeued: kind != QueueKind::Classic,
             stop,
         };
         // A limit in bytes permits any number of messages.

@@ -18,6 +18,7 @@ use super::channels::Channels;
 use super::lock;
 use super::publisher::Publisher;
 use super::queue_counter::QueueCounter;
+use super::queue_read::requeue_order;
 use super::read_check::HighestDeliveryCount;
 use super::reader::{ReaderTask, ReadingEnd};
 use super::replay_exchange::ReplayExchange;
@@ -55,6 +56,8 @@ pub(crate) struct SessionSettings {
     /// The consumer timeout to request, if the broker allows setting it.
     pub(crate) consumer_timeout: Option<Duration>,
     pub(crate) replay_exchange: Option<ReplayExchange>,
+    /// False if the queue is known to restore the positions of requeued messages.
+    pub(super) appends_requeued: bool,
     pub(super) size_limit: MessageSizeLimit,
     delivery_count: HighestDeliveryCount,
     /// The number of reads that an unreadable message has ended.
@@ -68,6 +71,7 @@ impl SessionSettings {
             management,
             consumer_timeout: None,
             replay_exchange: None,
+            appends_requeued: true,
             size_limit: MessageSizeLimit::default(),
             delivery_count: HighestDeliveryCount::default(),
             crashes: Arc::default(),
@@ -187,6 +191,7 @@ impl TransferSession for Session {
             let ReplayedQueue { endpoint, vhost, .. } = &self.settings.from;
             let flushed = self.channels.commit().await;
             flushed.map_err(|error| amqp::classify_error(endpoint, vhost, "acknowledge messages", error))?;
+            let requeues = requeue_order(requeues, self.settings.appends_requeued);
             self.queue_counter.requeue(&self.channels, requeues).await
         })
     }

@@ -8,6 +8,7 @@ use redrive_replay::edit::{EditFailure, EditPreview, MessageEdit};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, death, truncate};
 use redrive_replay::run::RunFence;
+use redrive_replay::selection::parsed::ParsedMessage;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer};
 use serde_json::value::RawValue;
 use tokio_util::sync::CancellationToken;
@@ -154,7 +155,8 @@ impl MessageVisitor for EditExampleScan {
         let fingerprint = Fingerprint::of(&message);
         self.selection.queues().remove_foreign_headers(&mut message);
         if !death::is_after(&message, self.fence.time)
-            && self.selection.select_next(&message, || fingerprint, self.fence) == SelectionAnswer::Yes
+            && self.selection.select_next(&ParsedMessage::with_fingerprint(&message, fingerprint), self.fence)
+                == SelectionAnswer::Yes
             && !self.selection.criteria().leaves_superseded(&message)
         {
             self.collector.add(&message, fingerprint);

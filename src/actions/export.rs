@@ -15,6 +15,7 @@ use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::selection::parsed::ParsedMessage;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
@@ -174,7 +175,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
             return;
         }
         let fingerprint = Fingerprint::of(&message);
-        let answer = self.selection.select_next(&selected, || fingerprint, self.fence);
+        let answer =
+            self.selection.select_next(&ParsedMessage::with_fingerprint(&selected, fingerprint), self.fence);
         let context = self.selection.failure_context();
         if let Some(search) = self.search.as_ref().filter(|_| !is_full)
             && matches!(answer, SelectionAnswer::Yes | SelectionAnswer::Unjudged(_))

@@ -17,6 +17,7 @@ mod orders;
 mod released;
 mod returns;
 mod schemas;
+mod seeks;
 mod traps;
 
 use redrive_testkit::{command, plain_console, printed};

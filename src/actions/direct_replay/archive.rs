@@ -31,7 +31,7 @@ pub(super) enum PartArchive {
 #[derive(Clone)]
 pub(super) struct Archive {
     path: PathBuf,
-    messages: Arc<SavedMessages>,
+    messages: SavedMessages,
 }
 
 impl Archive {
@@ -43,18 +43,18 @@ impl Archive {
         marker: &UnfinishedDiscard,
         stop: &CancellationToken,
     ) -> io::Result<Self> {
-        let is_linked = draft.messages.count() > 0
-            && draft.messages.has_exactly(planned.clone())
+        let is_linked = draft.messages.count > 0
+            && planned.clone().eq(draft.fingerprints.iter().copied())
             && link_unnamed(&draft.file, &path)
                 .inspect_err(|error| tracing::debug!(%error, "the draft of the archive is copied"))
                 .is_ok();
         let file = if is_linked { &draft.file } else { &create_new(&path)? };
         let write = || {
             let messages = match is_linked {
-                true => draft.messages.clone(),
-                false => Arc::new(draft.messages.copy(&draft.file, planned.clone().collect(), file, stop)?),
+                true => draft.messages,
+                false => SavedMessages::copy(&draft.file, planned.clone().collect(), file, stop)?,
             };
-            if messages.count() < planned.count() as u64 {
+            if messages.count < planned.count() as u64 {
                 return Err(io::Error::other("the dead letters have changed during the plan, so plan again"));
             }
             messages.end_export(file, Some(marker))?;
@@ -69,18 +69,18 @@ impl Archive {
     /// recorded before it is `removed`. The file is unchanged after an error. Returns the number of lines.
     fn reduce(&self, recorded: impl FnOnce() -> Vec<Fingerprint>, removed: u64) -> io::Result<u64> {
         let file = File::options().read(true).write(true).open(&self.path)?;
-        if removed > 0 && removed == self.messages.count() {
+        if removed > 0 && removed == self.messages.count {
             return self.messages.end_export(&file, None).map(|()| removed);
         }
         let reduced_path = self.path.with_added_extension("new");
         let reduced = create_new(&reduced_path)?;
         let replace = || {
-            let kept = self.messages.copy(&file, recorded(), &reduced, &CancellationToken::new())?;
-            if kept.count() < removed {
+            let kept = SavedMessages::copy(&file, recorded(), &reduced, &CancellationToken::new())?;
+            if kept.count < removed {
                 return Err(io::Error::other("it does not match the audit records"));
             }
             kept.end_export(&reduced, None)?;
-            fs::rename(&reduced_path, &self.path).map(|()| kept.count())
+            fs::rename(&reduced_path, &self.path).map(|()| kept.count)
         };
         let kept = replace().inspect_err(|_| drop(fs::remove_file(&reduced_path)))?;
         if kept == 0 {
@@ -153,7 +153,7 @@ impl DirectReplayPart {
             self.remove_unused_archive();
         }
         let Some(PartArchive::Planned(archive)) = self.archive.clone() else { return String::new() };
-        let planned = archive.messages.count();
+        let planned = archive.messages.count;
         let gone = ReplayOperation::of(&self.run).participle(words);
         let reduced = spawn_blocking(move || archive.reduce(|| audit_file.recorded(), removed)).await;
         match reduced.unwrap_or_else(|error| Err(error.into())) {
@@ -191,18 +191,33 @@ impl DirectReplayPart {
 mod tests {
     use std::os::unix::fs::MetadataExt;
 
-    use super::super::files::create_unnamed;
-    use super::super::saved_messages::SavedMessageWriter;
+    use redrive_replay::message::{Message, Properties};
+    use serde_json::{Value, json};
+
+    use super::super::draft::ArchiveDraft;
     use super::*;
 
-    /// Each body is the position of its message.
+    /// Each body is the position of its message. The headers imitate the keys of a line.
     fn draft(directory: &Path, fingerprints: &[u64]) -> FinishedDraft {
-        let mut writer = SavedMessageWriter::new(create_unnamed(directory).unwrap());
+        let mut draft = ArchiveDraft::create(directory);
         for (position, fingerprint) in fingerprints.iter().enumerate() {
-            writer.add(Fingerprint(*fingerprint), format!(r#"{{"body":{position}"#).as_bytes()).unwrap();
+            let headers = [("fingerprint", "b".repeat(16)), ("sequence", "\n".to_owned())];
+            let headers = headers.map(|(name, text)| (name.to_owned(), text.as_str().into()));
+            let properties = Properties { headers: Some(headers.into()), ..Properties::default() };
+            let message =
+                Message { body: position.to_string().into_bytes(), properties, ..Message::default() };
+            draft.add(&message, Fingerprint(*fingerprint), "variant");
         }
-        let (file, messages) = writer.finish().unwrap();
-        FinishedDraft { file, messages: Arc::new(messages) }
+        draft.finish().unwrap()
+    }
+
+    /// The body, the sequence, `last` and the marker of each line.
+    fn read_lines(archive: &Archive) -> Vec<Value> {
+        let text = fs::read_to_string(&archive.path).unwrap();
+        let lines = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        lines
+            .map(|line| json!([line["body"], line["sequence"], line["last"], line["unfinishedDiscard"]]))
+            .collect()
     }
 
     fn create(directory: &Path, draft: &FinishedDraft, planned: &[u64]) -> io::Result<Archive> {
@@ -232,10 +247,7 @@ mod tests {
 
         let file = archive.path.metadata().unwrap();
         assert_eq!((file.ino(), file.mode() & 0o777), (draft.file.metadata().unwrap().ino(), 0o600));
-        assert_eq!(
-            Vec::from_iter(fs::read_to_string(&archive.path).unwrap().lines()),
-            [r#"{"body":0,"sequence":1,"last":false}"#, r#"{"body":1,"sequence":2,"last":true}"#]
-        );
+        assert_eq!(read_lines(&archive), [json!(["0", 1, false, null]), json!(["1", 2, true, null])]);
     }
 
     #[test]
@@ -256,10 +268,7 @@ mod tests {
 
         assert_eq!(archive.reduce(|| vec![Fingerprint(1); 2], 2).unwrap(), 2);
 
-        assert_eq!(
-            Vec::from_iter(fs::read_to_string(&archive.path).unwrap().lines()),
-            [r#"{"body":0,"sequence":1,"last":false}"#, r#"{"body":2,"sequence":2,"last":true}"#]
-        );
+        assert_eq!(read_lines(&archive), [json!(["0", 1, false, null]), json!(["2", 2, true, null])]);
         assert_eq!(fs::read_dir(&directory).unwrap().count(), 1);
     }
 

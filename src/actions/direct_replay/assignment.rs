@@ -1,13 +1,11 @@
 //! Assigns each selected message to its target queue.
 
-use std::cell::OnceCell;
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive_replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
+use redrive_replay::cause::{Cause, CauseStatistics, CauseSummary};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
-use redrive_replay::dead_letter::failure::Failure;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::message::Message;
 use redrive_replay::message::body::schema;
@@ -17,6 +15,7 @@ use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::selection::parsed::{ParsedMessage, ParsedValues};
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, SelectionWarning, UnjudgedBy};
 use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
@@ -262,9 +261,10 @@ impl TargetAssignment {
         self.existing_queues.as_ref().map_or(*queue != self.queue.name, |all| all.contains(queue))
     }
 
-    fn assign(&mut self, message: Message, fingerprint: Fingerprint) {
+    fn assign(&mut self, message: Message, mut values: ParsedValues) {
         let context = self.selection.failure_context();
-        let last = Failure::read(&message, context).queue;
+        let fingerprint = values.fingerprint;
+        let last = values.failure.queue.take();
         let recorded = context.return_queue_after(&message, last.clone());
         let failed_in = recorded
             .clone()
@@ -286,7 +286,7 @@ impl TargetAssignment {
         // The plan of a discard lists no messages beyond its limit.
         let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
         if self.assigned <= self.capacity as u64 && !is_surplus {
-            self.add_to_target(target.clone(), message, fingerprint, recorded);
+            self.add_to_target(target.clone(), message, values, recorded);
             if let Some(CurrentRoute::Reaches { others, .. }) = collected
                 && let Some(messages) = self.targets.get_mut(&target)
             {
@@ -364,7 +364,7 @@ impl TargetAssignment {
         &mut self,
         target: String,
         message: Message,
-        fingerprint: Fingerprint,
+        ParsedValues { fingerprint, cause, .. }: ParsedValues,
         failed_in: Option<String>,
     ) {
         let is_unverified = self.to == (ReplayTo::WorkQueue {})
@@ -383,23 +383,21 @@ impl TargetAssignment {
         if messages.fingerprints.len() < MAX_EXACT_PLAN {
             messages.fingerprints.push(fingerprint);
         }
-        let context = self.selection.failure_context();
-        let values = CauseValues::read(&message, context).with_variant(&message, context.frameworks);
         messages.within_limit += usize::from(self.assigned <= self.limit);
         // A message that can't move does not count towards the limit. Groups are archived during the run.
         if messages.counter.movable() < messages.within_limit
             && self.groups.is_empty()
             && let Some(draft) = &mut self.draft
-            && let Some(variant) = &values.variant
+            && let Some(variant) = &cause.variant
         {
-            draft.add(&message, fingerprint, variant);
+            draft.add(&message, fingerprint, &variant.id);
         }
         *messages.by_work_queue.entry(failed_in.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() += 1;
         let movable = messages.counter.movable();
         let listed =
             (movable < MAX_LISTED_MESSAGES).then(|| ListedMessage::new(&message, fingerprint, &self.queue));
-        messages.counter.add_listed(message, fingerprint, &values);
-        messages.causes.add(values, &[]);
+        messages.counter.add_listed(message, fingerprint, &cause);
+        messages.causes.add(cause, &[]);
         if messages.counter.movable() > movable || messages.fingerprints.len() <= MAX_LISTED_MESSAGES {
             self.first_messages.extend(listed);
         }
@@ -408,12 +406,11 @@ impl TargetAssignment {
 
 impl MessageVisitor for TargetAssignment {
     fn visit(&mut self, message: Message) {
-        let known = OnceCell::new();
-        let fingerprint = || *known.get_or_init(|| Fingerprint::of(&message));
-        match self.selection.select_next(&message, fingerprint, self.fence) {
+        let parsed = ParsedMessage::new(&message);
+        match self.selection.select_next(&parsed, self.fence) {
             SelectionAnswer::Yes => {
-                let fingerprint = fingerprint();
-                return self.assign(message, fingerprint);
+                let values = parsed.into_values(self.selection.failure_context());
+                return self.assign(message, values);
             }
             SelectionAnswer::Unjudged(UnjudgedBy::Age)
                 if BrokerView::of(&message.properties).sent_at().is_some() =>

@@ -1,15 +1,20 @@
-//! Exported messages in a file, with an index by which they are copied without being parsed.
+//! Exported messages in a file, which are copied without being parsed.
 
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
 use std::os::unix::fs::FileExt;
 
+use memchr::memmem;
 use redrive_replay::inspection::export::UnfinishedDiscard;
 use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 const BUFFER_BYTES: usize = 256 << 10;
+
+/// Only ids precede this key in a line, and only a [`LineEnd`] follows the other. No message can imitate them.
+const FINGERPRINT_KEY: &[u8] = br#""fingerprint":""#;
+const SEQUENCE_KEY: &[u8] = br#","sequence":"#;
 
 /// The keys of a line that depend on its file.
 #[derive(Serialize)]
@@ -31,27 +36,17 @@ impl LineEnd<'_> {
     }
 }
 
-/// The messages of one file, in its order.
-#[derive(Default)]
+/// The extent of the messages in one file.
+#[derive(Clone, Copy, Default)]
 pub(super) struct SavedMessages {
-    fingerprints: Vec<Fingerprint>,
-    /// The length of each line without its [`LineEnd`], and the length of that end.
-    lengths: Vec<u32>,
-    end_lengths: Vec<u8>,
+    pub(super) count: u64,
+    /// The offset of the last [`LineEnd`].
+    last_end: u64,
 }
 
 impl SavedMessages {
-    pub(super) fn count(&self) -> u64 {
-        self.lengths.len() as u64
-    }
-
-    pub(super) fn has_exactly(&self, fingerprints: impl Iterator<Item = Fingerprint>) -> bool {
-        fingerprints.eq(self.fingerprints.iter().copied())
-    }
-
     /// Copies the messages with the `wanted` fingerprints to an empty file, each as often as it is listed.
     pub(super) fn copy(
-        &self,
         from: &File,
         mut wanted: Vec<Fingerprint>,
         to: &File,
@@ -63,66 +58,68 @@ impl SavedMessages {
         wanted.sort_unstable();
         // At the first entry of each fingerprint: how many of its entries have a message.
         let mut used = vec![0_u32; wanted.len() + 1];
-        let mut skipped_bytes = 0;
         let mut line = Vec::new();
-        for (position, fingerprint) in self.fingerprints.iter().enumerate() {
-            let first = wanted.partition_point(|other| other < fingerprint);
-            if wanted.get(first + used[first] as usize) == Some(fingerprint) {
-                if stop.is_cancelled() {
-                    return Err(io::ErrorKind::Interrupted.into());
-                }
-                used[first] += 1;
-                input.seek_relative(std::mem::take(&mut skipped_bytes))?;
-                line.resize(self.lengths[position] as usize, 0);
-                input.read_exact(&mut line)?;
-                output.add(*fingerprint, &line)?;
-            } else {
-                skipped_bytes += i64::from(self.lengths[position]);
+        while output.saved.count < wanted.len() as u64 && input.read_until(b'\n', &mut line)? > 0 {
+            if stop.is_cancelled() {
+                return Err(io::ErrorKind::Interrupted.into());
             }
-            skipped_bytes += i64::from(self.end_lengths[position]);
+            let (fingerprint, unclosed) =
+                split_line(&line).ok_or_else(|| io::Error::other("another program has changed it"))?;
+            let first = wanted.partition_point(|other| *other < fingerprint);
+            if wanted.get(first + used[first] as usize) == Some(&fingerprint) {
+                used[first] += 1;
+                output.add(unclosed)?;
+            }
+            line.clear();
         }
         Ok(output.finish()?.1)
     }
 
     /// Makes the file a complete export by replacing the end of its last line, and syncs it.
-    pub(super) fn end_export(&self, file: &File, marker: Option<&UnfinishedDiscard>) -> io::Result<()> {
-        let Some((_, earlier_ends)) = self.end_lengths.split_last() else { return Ok(()) };
-        let start = self
-            .lengths
-            .iter()
-            .copied()
-            .map(u64::from)
-            .chain(earlier_ends.iter().copied().map(u64::from))
-            .sum();
-        let mut end =
-            LineEnd { sequence: self.count(), last: true, unfinished_discard: marker }.to_bytes()?;
-        let length = start + end.len() as u64;
+    pub(super) fn end_export(self, file: &File, marker: Option<&UnfinishedDiscard>) -> io::Result<()> {
+        if self.count == 0 {
+            return Ok(());
+        }
+        let mut end = LineEnd { sequence: self.count, last: true, unfinished_discard: marker }.to_bytes()?;
+        let length = self.last_end + end.len() as u64;
         // Blanks cover a longer end, so that the file is valid even if it is never truncated.
         let surplus = file.metadata()?.len().saturating_sub(length);
         io::repeat(b' ').take(surplus).read_to_end(&mut end)?;
-        file.write_all_at(&end, start)?;
+        file.write_all_at(&end, self.last_end)?;
         file.set_len(length)?;
         file.sync_all()
     }
 }
 
+/// The fingerprint of a line, and the line without its [`LineEnd`].
+fn split_line(line: &[u8]) -> Option<(Fingerprint, &[u8])> {
+    let after_key = &line[memmem::find(line, FINGERPRINT_KEY)? + FINGERPRINT_KEY.len()..];
+    let letters = after_key.split(|byte| *byte == b'"').next()?;
+    let fingerprint = str::from_utf8(letters).ok()?.parse().ok()?;
+    Some((fingerprint, &line[..memmem::rfind(line, SEQUENCE_KEY)?]))
+}
+
 pub(super) struct SavedMessageWriter {
     output: BufWriter<File>,
     saved: SavedMessages,
+    bytes: u64,
 }
 
 impl SavedMessageWriter {
     pub(super) fn new(file: File) -> Self {
-        Self { output: BufWriter::with_capacity(BUFFER_BYTES, file), saved: SavedMessages::default() }
+        Self {
+            output: BufWriter::with_capacity(BUFFER_BYTES, file),
+            saved: SavedMessages::default(),
+            bytes: 0,
+        }
     }
 
-    /// `unclosed` is a JSON object in one line, without its closing brace.
-    pub(super) fn add(&mut self, fingerprint: Fingerprint, unclosed: &[u8]) -> io::Result<()> {
-        let end =
-            LineEnd { sequence: self.saved.count() + 1, last: false, unfinished_discard: None }.to_bytes()?;
-        self.saved.fingerprints.push(fingerprint);
-        self.saved.lengths.push(unclosed.len().try_into().map_err(io::Error::other)?);
-        self.saved.end_lengths.push(end.len().try_into().map_err(io::Error::other)?);
+    /// `unclosed` is the line of a message with its fingerprint, and without its closing brace.
+    pub(super) fn add(&mut self, unclosed: &[u8]) -> io::Result<()> {
+        self.saved =
+            SavedMessages { count: self.saved.count + 1, last_end: self.bytes + unclosed.len() as u64 };
+        let end = LineEnd { sequence: self.saved.count, last: false, unfinished_discard: None }.to_bytes()?;
+        self.bytes = self.saved.last_end + end.len() as u64;
         self.output.write_all(unclosed)?;
         self.output.write_all(&end)
     }

@@ -61,8 +61,8 @@ pub(in crate::cli) enum ReplayFlagError {
     #[error("--discard-retries needs --to discard")]
     RetriesWithoutDiscard,
     #[error(
-        "--to discard reaches no consumer: leave out --wait-for-returns and the other flags that --help lists \
-         under Replay guard"
+        "--to discard reaches no consumer: leave out --without-consumers, --wait-for-returns and the other flags \
+         that --help lists under Replay guard"
     )]
     GuardWithDiscard,
 }

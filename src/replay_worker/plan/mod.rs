@@ -184,7 +184,9 @@ pub(crate) async fn complete_plan(
         shown.findings.extend(counted.counter.selection_findings().iter().map(Finding::of));
     }
     shown.findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
-    shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs(), words));
+    // A log that seeks reads only the named records, and those that arrive later.
+    let to_read = queue.ready().unwrap_or(u64::MAX).min(shown.in_queue.unsigned_abs());
+    shown.findings.splice(..0, check_adaptive_reach(run, to_read, words));
     shown.findings.extend(failing);
     shown.findings.extend(queue.is_depth_estimated().then(|| findings::estimated_depth_finding(words)));
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);

@@ -160,11 +160,16 @@ impl MessageStatistics {
     pub fn values(&self, message: &Message) -> MessageValues {
         let cause = CauseValues::read(message, self.context());
         let cause = if self.counts_variants { cause.with_variant(message, &self.frameworks) } else { cause };
-        self.values_with_cause(message, cause)
+        self.values_with_cause(message, cause, Failure::read(message, self.context()))
     }
 
     /// As [`Self::values`], for a caller that has read the cause.
-    pub(crate) fn values_with_cause(&self, message: &Message, cause: CauseValues) -> MessageValues {
+    pub(crate) fn values_with_cause(
+        &self,
+        message: &Message,
+        cause: CauseValues,
+        failure: Failure,
+    ) -> MessageValues {
         let header = |name: &str| message.properties.header(name).and_then(HeaderValue::printed);
         let origin = describe_source(message, &self.frameworks).or_else(|| self.published_origin(message));
         let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
@@ -173,7 +178,7 @@ impl MessageStatistics {
             _ => self.frameworks.error_type(message),
         };
         let parts = [
-            Failure::read(message, self.context()).reason,
+            failure.reason,
             error_type,
             header("x-opt-category"),
             header("x-error-stack-hash"),

@@ -151,6 +151,9 @@ impl CauseValues {
     /// Adds the variant of the same message.
     #[doc(hidden)]
     pub fn with_variant(self, message: &Message, frameworks: &FrameworkTable) -> Self {
+        if self.variant.is_some() {
+            return self;
+        }
         let text = self.example.error_message.as_deref();
         Self {
             variant: Some(CauseVariant::with_text(message, &self.cause, &self.id, text, frameworks)),

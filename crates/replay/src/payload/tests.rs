@@ -12,8 +12,8 @@ use crate::inspection::export::ExportRules;
 use crate::inspection::key::KeyLocation;
 use crate::inspection::search::{SearchableText, TextSearch};
 use crate::message::body::Compression;
-use crate::message::fingerprint::Fingerprint;
 use crate::run::RunFence;
+use crate::selection::parsed::ParsedMessage;
 use crate::selection::{CompiledSelection, Criteria, Expression};
 use crate::sqs::format::{Arn, ReceivedMessage};
 use crate::words::BrokerWords;
@@ -162,7 +162,7 @@ fn selection_warns_of_a_path_that_misses_the_payload(#[case] expression: &str, #
     let criteria = Criteria { expression: Some(expression.to_owned()), ..Criteria::default() };
     let mut selection = CompiledSelection::new(criteria, true).unwrap();
     for message in [r#"{"Type":"Order"}"#, r#"{"currency":"EUR"}"#].map(|order| nest(order, &[SNS])) {
-        selection.select_next(&message, || Fingerprint::of(&message), RunFence { count: 2, time: 0 });
+        selection.select_next(&ParsedMessage::new(&message), RunFence { count: 2, time: 0 });
     }
     assert_eq!(selection.warnings(BrokerWords::COMMON).first().map(|warning| warning.check), check);
 }

@@ -25,6 +25,7 @@ use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence}
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::selection::message_groups::ordered_group;
+use crate::selection::parsed::{ParsedMessage, ParsedValues};
 use crate::view::BrokerView;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
@@ -144,10 +145,13 @@ impl SelectionCounter {
     pub fn add(&mut self, mut message: Message) {
         let fingerprint = Fingerprint::of(&message);
         self.classifier.prepare(&mut message);
-        if let Some(message) = self.select(message, fingerprint, false) {
-            let values = self.statistics.values(&message);
-            self.count(message, values, fingerprint);
+        let parsed = ParsedMessage::with_fingerprint(&message, fingerprint);
+        if let Err(why) = self.select(&parsed, false) {
+            return self.count_unselected(message, why);
         }
+        let ParsedValues { failure, cause, .. } = parsed.into_values(self.classifier.failure_context());
+        let values = self.statistics.values_with_cause(&message, cause, failure);
+        self.count(message, values, fingerprint);
     }
 
     /// Adds a message as if the selection listed its fingerprint. `cause` includes the variant.
@@ -156,14 +160,16 @@ impl SelectionCounter {
         let count_headers = |message: &Message| message.properties.headers.as_ref().map(BTreeMap::len);
         let headers_before = count_headers(&message);
         self.classifier.prepare(&mut message);
-        let Some(message) = self.select(message, fingerprint, true) else { return };
-        let values = if cause.cause.is_same_in(self.classifier.failure_context(), &message)
-            && count_headers(&message) == headers_before
-        {
-            self.statistics.values_with_cause(&message, cause.clone())
-        } else {
-            self.statistics.values(&message)
-        };
+        let mut parsed = ParsedMessage::with_fingerprint(&message, fingerprint);
+        if let Err(why) = self.select(&parsed, true) {
+            return self.count_unselected(message, why);
+        }
+        let context = self.classifier.failure_context();
+        if cause.cause.is_same_in(context, &message) && count_headers(&message) == headers_before {
+            parsed.set_cause(cause.clone());
+        }
+        let ParsedValues { failure, cause, .. } = parsed.into_values(context);
+        let values = self.statistics.values_with_cause(&message, cause, failure);
         self.count(message, values, fingerprint);
     }
 
@@ -181,17 +187,16 @@ impl SelectionCounter {
         *self.counts.left.entry(KeptReason::NotSelected).or_default() += unlisted;
     }
 
-    /// `None` after counting the message as not selected.
-    fn select(&mut self, message: Message, fingerprint: Fingerprint, is_listed: bool) -> Option<Message> {
-        self.broker = BrokerKind::of(&message.properties);
+    fn select(&mut self, parsed: &ParsedMessage<'_>, is_listed: bool) -> Result<(), KeptReason> {
+        self.broker = BrokerKind::of(&parsed.message.properties);
         self.counts.examined += 1;
-        let Err(why) = self.classifier.select_next(&message, fingerprint, is_listed, self.fence) else {
-            return Some(message);
-        };
+        self.classifier.select_next(parsed, is_listed, self.fence)
+    }
+
+    fn count_unselected(&mut self, message: Message, why: KeptReason) {
         if let MessageDecision::Leave(why) = self.decide(message, Some(why)) {
             *self.counts.left.entry(why).or_default() += 1;
         }
-        None
     }
 
     fn count(&mut self, message: Message, values: MessageValues, id: Fingerprint) {

@@ -24,6 +24,7 @@ use crate::message::{HeaderValue, Message, Outgoing, death};
 use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::message_groups::{GroupKey, GroupScope, has_arrived_by};
+use crate::selection::parsed::ParsedMessage;
 use crate::selection::schedule::{MessageSchedule, MessageScheduler, RecoveryContext, recoveries};
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::view::BrokerView;
@@ -257,22 +258,21 @@ impl ReplayClassifier {
         self.selection.failure_context()
     }
 
-    /// Applies the selection to the next message of a plan's read. `fingerprint` is that of the unedited message.
+    /// Applies the selection to the next message of a plan's read.
     pub(crate) fn select_next(
         &mut self,
-        message: &Message,
-        fingerprint: Fingerprint,
+        parsed: &ParsedMessage<'_>,
         is_listed: bool,
         fence: RunFence,
     ) -> Result<(), KeptReason> {
-        if let Some(left) = arrived_later(message, &self.rewriting.request, fence) {
+        if let Some(left) = arrived_later(parsed.message, &self.rewriting.request, fence) {
             return Err(left);
         }
-        self.planned_id = Some(fingerprint);
         let answer = match is_listed {
-            true => self.selection.select_listed(message, fence),
-            false => self.selection.select_next(message, || fingerprint, fence),
+            true => self.selection.select_listed(parsed, fence),
+            false => self.selection.select_next(parsed, fence),
         };
+        self.planned_id = (answer == SelectionAnswer::Yes).then(|| parsed.fingerprint());
         self.count_answer(answer)
     }
 

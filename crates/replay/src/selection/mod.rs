@@ -11,10 +11,10 @@ pub mod expression;
 pub mod log_scope;
 pub mod message_groups;
 mod notes;
+pub mod parsed;
 pub mod schedule;
 mod unrecorded;
 
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -24,9 +24,10 @@ use redrive_topology::topic;
 
 use self::notes::SelectionNotes;
 pub use self::notes::SelectionWarning;
+use self::parsed::ParsedMessage;
 use self::schedule::{RecoverySchedule, RecoveryScope};
 pub use self::unrecorded::earliest_failure;
-use crate::cause::{Cause, CauseVariant, earlier_id};
+use crate::cause::{CauseValues, CauseVariant, earlier_id};
 use crate::dead_letter::broker_rules::matches_key;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::PipelineQueues;
@@ -159,7 +160,8 @@ impl CompiledSelection {
             *fingerprints.entry(*fingerprint).or_default() += 1;
         }
         let frameworks = FrameworkTable::default();
-        let notes = SelectionNotes::new(expression.as_ref().map(Expression::body_paths).unwrap_or_default());
+        let paths = expression.as_ref().map(Expression::body_paths).unwrap_or_default();
+        let notes = SelectionNotes::new(paths, criteria.message_ids.clone());
         Ok(Self { notes, criteria, frameworks, patterns, expression, fingerprints, is_for_discard: false })
     }
 
@@ -204,29 +206,28 @@ impl CompiledSelection {
     /// Whether a message is selected, regardless of equal messages in front of it.
     #[must_use]
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
-        if self.fingerprints.is_empty() || self.fingerprints.contains_key(&Fingerprint::of(message)) {
-            self.apply_filters(message, !self.fingerprints.is_empty(), fence)
+        let parsed = ParsedMessage::new(message);
+        if self.fingerprints.is_empty() || self.fingerprints.contains_key(&parsed.fingerprint()) {
+            self.apply_filters(&parsed, !self.fingerprints.is_empty(), fence)
         } else {
             SelectionAnswer::No
         }
     }
 
-    /// Whether the next message of one read of the queue is selected. `fingerprint` is that of the unedited message.
+    /// Whether the next message of one read of the queue is selected.
     #[doc(hidden)]
-    pub fn select_next(
-        &mut self,
-        message: &Message,
-        fingerprint: impl FnOnce() -> Fingerprint,
-        fence: RunFence,
-    ) -> SelectionAnswer {
+    pub fn select_next(&mut self, parsed: &ParsedMessage<'_>, fence: RunFence) -> SelectionAnswer {
+        if let Some(id) = &parsed.message.properties.message_id {
+            self.notes.unseen_ids.remove(id);
+        }
         if !self.fingerprints.is_empty() {
-            let Some(left @ 1..) = self.fingerprints.get_mut(&fingerprint()) else {
+            let Some(left @ 1..) = self.fingerprints.get_mut(&parsed.fingerprint()) else {
                 return SelectionAnswer::No;
             };
             *left -= 1;
         }
-        let answer = self.apply_filters(message, !self.fingerprints.is_empty(), fence);
-        self.add_notes(message, &answer);
+        let answer = self.apply_filters(parsed, !self.fingerprints.is_empty(), fence);
+        self.add_notes(parsed.message, &answer);
         answer
     }
 
@@ -252,8 +253,10 @@ impl CompiledSelection {
     }
 
     /// The answer for a message as if the selection listed its fingerprint.
-    pub(crate) fn select_listed(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
-        self.apply_filters(message, true, fence)
+    pub(crate) fn select_listed(&mut self, parsed: &ParsedMessage<'_>, fence: RunFence) -> SelectionAnswer {
+        // The selection that has listed the messages has seen the other ids.
+        self.notes.unseen_ids.clear();
+        self.apply_filters(parsed, true, fence)
     }
 
     /// The listed fingerprints for which [`Self::select_next`] has seen no message.
@@ -263,21 +266,22 @@ impl CompiledSelection {
     }
 
     /// The cheap filters come first, the expression last.
-    fn apply_filters(&self, message: &Message, is_listed: bool, fence: RunFence) -> SelectionAnswer {
+    fn apply_filters(&self, parsed: &ParsedMessage<'_>, is_listed: bool, fence: RunFence) -> SelectionAnswer {
+        let message = parsed.message;
         let Criteria { queues, message_ids, reasons, first_death_queues, .. } = &self.criteria;
         let has_id = any_of(message_ids, || message.properties.message_id.as_ref()) == Some(true);
         if !(has_id
             && self.fits_headers(message)
             && self.fits_routing_key(message)
-            && self.fits_cause(message))
+            && self.fits_cause(parsed))
         {
             return SelectionAnswer::No;
         }
-        let failure = LazyCell::new(|| Failure::read(message, self.failure_context()));
+        let failure = || parsed.failure(self.failure_context());
         let age = self.fits_age(message, fence);
         let death = [
-            any_of(reasons, || failure.reason.as_ref()),
-            any_of(first_death_queues, || failure.first_queue.as_ref()),
+            any_of(reasons, || failure().reason.as_ref()),
+            any_of(first_death_queues, || failure().first_queue.as_ref()),
         ];
         if age == Some(false) || death.contains(&Some(false)) {
             return SelectionAnswer::No;
@@ -295,7 +299,7 @@ impl CompiledSelection {
             Ok(true) if is_listed && queues.work_queue.is_none() => SelectionAnswer::Yes,
             Ok(true)
                 if first_death_queues.is_empty()
-                    && (failure.is_foreign(queues) || self.is_of_other_function(message)) =>
+                    && (failure().is_foreign(queues) || self.is_of_other_function(message)) =>
             {
                 SelectionAnswer::OtherQueue
             }
@@ -304,7 +308,7 @@ impl CompiledSelection {
                 if self.patterns.is_empty()
                     && message_ids.is_empty()
                     && !is_listed
-                    && self.is_ambiguous(&failure, message) =>
+                    && self.is_ambiguous(failure(), message) =>
             {
                 SelectionAnswer::Unjudged(UnjudgedBy::Queue)
             }
@@ -330,19 +334,19 @@ impl CompiledSelection {
         self.criteria.headers.iter().all(|(name, wanted)| printed(name).as_ref() == Some(wanted))
     }
 
-    fn fits_cause(&self, message: &Message) -> bool {
+    fn fits_cause(&self, parsed: &ParsedMessage<'_>) -> bool {
         let causes = &self.criteria.causes;
         if causes.is_empty() {
             return true;
         }
         let context = self.failure_context();
-        let cause = Cause::read(message, context);
-        let id = cause.id();
-        let names_variant = || causes.iter().any(|selected| selected.starts_with(&id));
-        causes.contains(&id)
-            || names_variant() && causes.contains(&CauseVariant::read(message, &cause, &self.frameworks).id)
+        let message = parsed.message;
+        let CauseValues { id, cause, .. } = parsed.cause(context);
+        let names_variant = || causes.iter().any(|selected| selected.starts_with(id));
+        causes.contains(id)
+            || names_variant() && causes.contains(&CauseVariant::read(message, cause, &self.frameworks).id)
             || !self.is_for_discard
-                && earlier_id(message, &cause, context).is_some_and(|id| causes.contains(&id))
+                && earlier_id(message, cause, context).is_some_and(|id| causes.contains(&id))
     }
 
     fn fits_routing_key(&self, message: &Message) -> bool {

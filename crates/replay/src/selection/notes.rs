@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::routes::notes::list_names;
+
 use crate::message::body_fields::to_pointer;
 use crate::payload::Payload;
 use crate::words::BrokerWords;
@@ -13,6 +15,8 @@ pub(super) struct SelectionNotes {
     /// Paths that name a field of an envelope, each with the path to the payload's field of that name.
     shadowed_paths: BTreeMap<String, String>,
     has_read_payload: bool,
+    /// The listed ids that no message has had so far.
+    pub(super) unseen_ids: BTreeSet<String>,
     /// Messages whose age is that since they were published.
     pub(super) by_publish_time: u64,
     pub(super) with_ambiguous_writer: u64,
@@ -25,8 +29,8 @@ pub struct SelectionWarning {
 }
 
 impl SelectionNotes {
-    pub(super) fn new(paths: BTreeSet<Vec<String>>) -> Self {
-        Self { unseen_paths: paths, ..Self::default() }
+    pub(super) fn new(paths: BTreeSet<Vec<String>>, ids: BTreeSet<String>) -> Self {
+        Self { unseen_paths: paths, unseen_ids: ids, ..Self::default() }
     }
 
     pub(super) fn needs_payloads(&self) -> bool {
@@ -47,6 +51,15 @@ impl SelectionNotes {
         let BrokerWords { message, messages, work_queue, .. } = words;
         let mut warnings = Vec::new();
         let mut warn = |check, message| warnings.push(SelectionWarning { check, message });
+        if !self.unseen_ids.is_empty() {
+            let ids = list_names(&self.unseen_ids);
+            warn(
+                "IdNotFound",
+                format!(
+                    "some ids match no {message} that was read: check their spelling, and whether they were replayed or discarded already ({ids})"
+                ),
+            );
+        }
         if self.has_read_payload && !self.unseen_paths.is_empty() {
             let paths =
                 Vec::from_iter(self.unseen_paths.iter().map(|path| format!("{:?}", to_pointer(path))))

@@ -213,7 +213,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "FACTOR", default_value_t = 2, requires = "ramp_from", value_parser = clap::value_parser!(i32).range(2..=100), help_heading = "Pace")]
     ramp_factor: i32,
 
-    /// Maximum messages in flight. A crash duplicates at most this many. Default: a tenth of --rate, from 500 to 2000.
+    /// Maximum messages in flight. A crash duplicates at most this many. Default: a tenth of --rate, from 500 to 1000.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=10_000), help_heading = "Pace")]
     window: Option<i32>,
 

@@ -9,8 +9,10 @@ use crate::api::ReplayOperation;
 
 /// Each batch waits for a check of the queues, and each window for its confirms.
 const BATCHES_PER_SECOND: i32 = 10;
-/// Limits the duplicates after a crash.
-const MAX_DERIVED_WINDOW: i32 = 2_000;
+/// Limits how many messages move before the replay guard sees a failure.
+const MAX_DERIVED_BATCH: i32 = 2_000;
+/// Limits the memory, and the duplicates after a crash.
+const MAX_DERIVED_WINDOW: i32 = 1_000;
 
 impl DlqReplaySpec {
     /// The rate for a user who names none. A discard reaches no consumer, so only a pipeline's `max_rate` limits it.
@@ -29,13 +31,12 @@ impl DlqReplaySpec {
     /// Raises batch and window if their defaults would limit the rate. With a pause, the batch is a part of the rate.
     pub(crate) fn derive_batch_and_window(&mut self) {
         let Some(pace) = &mut self.pace else { return };
-        let messages =
-            (pace.messages_per_second.unwrap_or_default() / BATCHES_PER_SECOND).min(MAX_DERIVED_WINDOW);
+        let messages = pace.messages_per_second.unwrap_or_default() / BATCHES_PER_SECOND;
         if messages > DEFAULT_BATCH && pace.pause_between_batches.is_none() {
-            pace.batch.get_or_insert(messages);
+            pace.batch.get_or_insert(messages.min(MAX_DERIVED_BATCH));
         }
         if messages > DEFAULT_WINDOW {
-            pace.window.get_or_insert(messages);
+            pace.window.get_or_insert(messages.min(MAX_DERIVED_WINDOW));
         }
     }
 }
@@ -51,7 +52,7 @@ mod tests {
     #[rstest]
     #[case::slow(json!({"messagesPerSecond": 500}), None, None)]
     #[case::medium(json!({"messagesPerSecond": 2000}), Some(200), None)]
-    #[case::fastest(json!({"messagesPerSecond": 100_000}), Some(2000), Some(2000))]
+    #[case::fastest(json!({"messagesPerSecond": 100_000}), Some(2000), Some(1000))]
     #[case::set_by_the_user(json!({"messagesPerSecond": 9000, "batch": 5, "window": 1}), Some(5), Some(1))]
     #[case::with_a_pause(json!({"messagesPerSecond": 9000, "pauseBetweenBatches": "1s"}), None, Some(900))]
     fn batch_and_window_follow_the_rate(

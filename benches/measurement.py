@@ -1,6 +1,7 @@
 """What the comparisons of whole commands share: the bodies, the measurement of a command, and the table."""
 
 import json
+import math
 import os
 import statistics
 import subprocess
@@ -17,6 +18,8 @@ class Measurement:
     seconds: float
     cpu_seconds: float
     peak_mib: float
+    # Includes the broker.
+    machine_cpu_seconds: float = math.nan
 
 
 def body(number: int) -> str:
@@ -26,14 +29,21 @@ def body(number: int) -> str:
     return json.dumps(order | {"note": os.urandom(room // 2 + 1).hex()[:room]})
 
 
+def read_machine_cpu_seconds() -> float:
+    user, nice, system, _, _, interrupts, soft_interrupts = map(int, Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + interrupts + soft_interrupts) / os.sysconf("SC_CLK_TCK")
+
+
 def measure(command: list[str], output: int = subprocess.DEVNULL) -> Measurement:
     with tempfile.TemporaryDirectory() as directory:
         timed = ["/usr/bin/time", "--format=%e %U %S %M", "--output=usage", *command]
+        before = read_machine_cpu_seconds()
         ended = subprocess.run(timed, cwd=directory, stdout=output, stderr=subprocess.PIPE, text=True)
+        machine_cpu_seconds = read_machine_cpu_seconds() - before
         if ended.returncode:
             sys.exit(f"{' '.join(command)} has ended with {ended.returncode}:\n{ended.stderr[-2000:]}")
         seconds, user, system, peak_kib = map(float, Path(directory, "usage").read_text().split())
-    return Measurement(seconds, user + system, peak_kib / 1024)
+    return Measurement(seconds, user + system, peak_kib / 1024, machine_cpu_seconds)
 
 
 def measure_running(pid: int, seconds: float) -> Measurement:
@@ -63,6 +73,7 @@ def summarize(runs: list[Measurement]) -> Measurement:
         statistics.median(run.seconds for run in runs),
         statistics.median(run.cpu_seconds for run in runs),
         max(run.peak_mib for run in runs),
+        statistics.median(run.machine_cpu_seconds for run in runs),
     )
 
 

@@ -28,8 +28,8 @@ def print_cells(*cells: str) -> None:
 
 
 def print_header() -> None:
-    columns = ["row", "moved", "seconds", "CPU seconds", "peak MiB", "messages a second"]
-    columns += ["anchor", "its seconds", "time ratio", "goal"]
+    columns = ["row", "moved", "seconds", "CPU seconds", "with the broker", "peak MiB", "messages a second"]
+    columns += ["anchor", "its seconds", "its CPU seconds with the broker", "time ratio", "goal"]
     print_cells(*columns)
     print_cells(*["---"] * len(columns))
 
@@ -50,10 +50,12 @@ def report_row(name: str, row: Row, runs: list[Comparison]) -> bool:
         f"{runs[0].moved:,} of {runs[0].messages:,}",
         f"{replay.seconds:.2f}",
         f"{replay.cpu_seconds:.2f}",
+        f"{replay.machine_cpu_seconds:.2f}",
         f"{replay.peak_mib:.0f}",
         f"{runs[0].moved / replay.seconds:,.0f}" if runs[0].moved > 1 else "",
         row.anchor,
         f"{anchor.seconds:.2f}",
+        f"{anchor.machine_cpu_seconds:.2f}",
         f"{ratio:.2f}",
         ", ".join(f"{goal}: {'met' if is_met else 'MISSED'}" for goal, is_met in goals.items()) or "none",
     )

@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 import pika  # type: ignore[import-not-found]
 
 from benches.cost.dead_letters import WORK_QUEUE, DeadLetterProperties
-from benches.measurement import Measurement, body
+from benches.measurement import Measurement, body, read_machine_cpu_seconds
 
 HTTP = urlsplit(os.environ["REDRIVE_BROKER_43_URI"])
 AMQP = urlsplit(os.environ["REDRIVE_BROKER_43_AMQP_URI"])
@@ -75,7 +75,7 @@ class Vhost:
         self.await_depth(WORK_QUEUE, target)
 
     def measure_shovel(self, count: int) -> Measurement:
-        """Only the duration is known, because the shovel runs in the broker's process."""
+        """The shovel runs in the broker's process, so its own CPU time and memory are unknown."""
         shovel = {
             "src-protocol": "amqp091",
             "src-uri": self.uri,
@@ -88,9 +88,10 @@ class Vhost:
             "ack-mode": "on-confirm",
         }
         start = time.monotonic()
+        cpu_before = read_machine_cpu_seconds()
         call_management("PUT", f"parameters/shovel/{self.name}/anchor", {"value": shovel})
         self.await_depth(WORK_QUEUE, count)
-        return Measurement(time.monotonic() - start, math.nan, math.nan)
+        return Measurement(time.monotonic() - start, math.nan, math.nan, read_machine_cpu_seconds() - cpu_before)
 
 
 @contextmanager

@@ -19,7 +19,7 @@ mod worker;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use lab::{DLQ, Lab, WORK_QUEUE};
+use lab::Lab;
 use publish_proxy::PublishProxy;
 use redrive::replay::run::ReadResources;
 use redrive_testkit::test_cluster;

@@ -18,6 +18,7 @@ mod approve;
 mod audit;
 mod broker_access;
 mod capacity;
+mod cause_cells;
 mod check;
 mod client;
 mod cluster;

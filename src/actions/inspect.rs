@@ -84,13 +84,12 @@ pub(crate) async fn inspect(
         scan.visitor.oldest_send.to_expiry(retention, scan.coverage.is_complete());
     let mut report = scan.visitor.into_report(scan.coverage);
     report.collection = CollectionReport::read(broker, &readable.name).await;
-    if report.causes.iter().chain(&report.rows).any(|cause| cause.activity.has_ended()) {
-        let room = queue.unwrap_or_default().room;
-        let retries = stop.run_until_cancelled(read_retries(&readable, broker)).await;
-        if !retries.is_some_and(|retries| shows_all_failures(room, retries)) {
-            for cause in report.causes.iter_mut().chain(&mut report.rows) {
-                cause.activity = cause.activity.with_hidden_failures();
-            }
+    let retries = stop.run_until_cancelled(read_retries(&readable, broker)).await;
+    let is_dlq = readable.pipeline.as_ref().is_none_or(|one| one.spec.dead_letter_name() == readable.name);
+    report.retrying = retries.and_then(Result::ok).filter(|_| is_dlq);
+    if !retries.is_some_and(|retries| shows_all_failures(queue.unwrap_or_default().room, retries)) {
+        for cause in report.causes.iter_mut().chain(&mut report.rows) {
+            cause.activity = cause.activity.with_hidden_failures();
         }
     }
     Ok(InspectReport { requeue_warning: scan.counts.requeue_warning(), ..report })
@@ -173,7 +172,7 @@ impl InspectionCounter {
         let is_filtered = self.request.search.is_some() || self.request.message_id.is_some();
         let has_counted_all = report.coverage.is_complete() && report.later == 0 && !is_filtered;
         for cause in report.causes.iter_mut().chain(&mut report.rows) {
-            cause.set_activity(has_counted_all && self.statistics.has_failure_times(&cause.ids), report.time);
+            cause.set_activity(&self.statistics, has_counted_all, report.time);
         }
         report.hidden_headers = self.details.hidden_headers();
         report.suggested_framework_headers = self.details.header_names.suggestion.row().clone();
@@ -228,7 +227,7 @@ impl InspectionCounter {
             let with_body = self.rules.with_bodies
                 && matches!(values.cause(), Cause::Unreported { .. })
                 && is_own(Failure::read(message, context));
-            let failed = values.time().filter(|_| values.cause().source_queue().is_none());
+            let failed = values.first_time().filter(|_| values.cause().source_queue().is_none());
             self.details.add(id, failed, message, with_body);
             let counts = match missing_target(message, context.frameworks) {
                 Some(why) if why != MissingTarget::Unrecorded => {

@@ -18,7 +18,7 @@ mod watched_broker;
 use kube::ResourceExt;
 
 pub(crate) use self::cache::pause_after;
-pub(crate) use self::causes::{CauseReader, MAX_CAUSES, to_line, urgency};
+pub(crate) use self::causes::{CauseReader, MAX_CAUSES, urgency};
 pub(crate) use self::connections::{BrokerConnector, LiveAccess, UserConnector};
 pub(crate) use self::monitor::{ClusterQuery, OverviewMonitor};
 pub(crate) use self::rows::{

@@ -20,6 +20,7 @@ use super::escape::clean;
 use super::framework_file::FrameworkFile;
 use super::signals::stop_on_signals;
 use super::{CommandError, CommandOutcome, fail, print};
+use crate::actions::direct_replay::files::create_state_directory;
 use crate::actions::error::API_SERVER;
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleReplays, ConsoleSource};
@@ -57,7 +58,7 @@ pub(super) struct ConsoleArguments {
     allow_unknown_settings: bool,
 
     /// With --broker: allow replays and discards. They run in this process, and Ctrl-C cancels them. Their audit
-    /// records and archives are written to the current directory.
+    /// records and archives are written to the state directory, by default ~/.local/state/redrive.
     #[arg(long)]
     allow_writes: bool,
 
@@ -180,7 +181,7 @@ fn broker_source(
     let report = |line: &str| eprintln!("{}", clean(line));
     let directory = arguments
         .allow_writes
-        .then(std::env::current_dir)
+        .then(create_state_directory)
         .transpose()
         .map_err(ConsoleCommandError::CurrentDirectory)?;
     Ok(ConsoleSource::Broker {

@@ -155,7 +155,7 @@ impl ConsoleReplay {
         warnings.extend(
             self.ledger_warnings(&*broker.client(), &queue.name).await.map_err(|error| error.to_string())?,
         );
-        let audit = directory.join(direct.default_audit_file());
+        let audit = direct.default_audit_file(directory);
         let archive = direct.default_archive(directory);
         *self.state() = ConsoleReplayState {
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),

@@ -8,9 +8,11 @@ mod search;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use redrive_replay::cause::message_statistics::MessageStatistics;
+use redrive_replay::cause::row::SeenPeriod;
 use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::origin;
@@ -64,6 +66,12 @@ pub(super) struct MessageRow {
     pub(super) error: Arc<str>,
     /// The time of the failure, in seconds since 1970.
     pub(super) time: Option<u64>,
+    /// The same before its retries.
+    pub(super) first_time: Option<u64>,
+    /// False if `time` is missing, or is the time of publishing.
+    pub(super) has_failure_time: bool,
+    /// A hash of the key by which consumers may expect their messages in order.
+    pub(super) ordering_key: Option<u64>,
     /// A lower bound for an unknown `time`.
     pub(super) earliest_failure: Option<u64>,
     pub(super) attempts: Option<u64>,
@@ -79,6 +87,12 @@ impl MessageRow {
     pub(super) fn has_cause(&self, ids: &str) -> bool {
         ids.split(',').any(|id| *id == *self.cause || *id == *self.variant)
     }
+}
+
+pub(super) fn seen_period<'a>(rows: impl Iterator<Item = &'a MessageRow> + Clone) -> SeenPeriod {
+    let first = rows.clone().filter_map(|row| row.first_time).min();
+    let last = rows.clone().filter_map(|row| row.time).max();
+    SeenPeriod::new(first.zip(last), rows.filter(|row| row.time.is_some()).all(|row| row.has_failure_time))
 }
 
 /// The statistics of a scan. Counters can take many times the memory of their results, so only a running scan keeps
@@ -192,9 +206,8 @@ impl MessageIndex {
         let variant = CauseVariant::read(&message, &cause, &self.queue.frameworks);
         let mut row = self.new_row(&message, fingerprint, &cause, &variant);
         self.arrivals.add(fingerprint);
-        let is_recorded = self.queue.frameworks.recorded_time(&message).is_some();
-        self.failure_times.add(&row.cause, row.time, is_recorded);
-        self.failure_times.add(&row.variant, row.time, is_recorded);
+        self.failure_times.add(&row.cause, row.time, row.has_failure_time);
+        self.failure_times.add(&row.variant, row.time, row.has_failure_time);
         if self.content_bytes() < MAX_CONTENT_BYTES && self.bytes() < self.max_bytes / 8 * 5 {
             self.add_contents(message, &mut row, &cause, &variant);
         } else {
@@ -273,12 +286,21 @@ impl MessageIndex {
             true => Some(BrokerView::of(&message.properties).group().unwrap_or_default().to_owned()),
             false => origin::origin(message).map(|origin| origin.routing_key),
         };
+        let recorded = self.queue.frameworks.recorded_time(message);
+        let own_key = self.read_key(message);
+        let ordering_key = BrokerView::of(&message.properties).ordering_key();
+        let ordering_key = ordering_key.or(own_key.as_deref().map(str::as_bytes));
         MessageRow {
+            first_time: recorded
+                .map(|last| self.queue.failure_context().first_failure(message, last))
+                .or(time),
+            has_failure_time: recorded.is_some(),
+            ordering_key: ordering_key.map(|key| BuildHasherDefault::<DefaultHasher>::new().hash_one(key)),
             fingerprint,
             cause: self.share(cause_id),
             variant: self.share(&variant.id),
             id: id.map(Into::into),
-            key: self.read_key(message),
+            key: own_key,
             routing_key: self
                 .share(truncate(key.as_deref().unwrap_or(origin::arrival(message).1), MAX_HEADER_BYTES)),
             error: self.share(&error),
@@ -394,6 +416,10 @@ impl MessageIndex {
 
     pub(super) fn cause(&self, id: &str) -> Option<&Cause> {
         self.causes.get(id)
+    }
+
+    pub(super) fn cause_ids(&self) -> impl Iterator<Item = &str> {
+        self.causes.keys().map(|id| &**id)
     }
 
     pub(super) fn variant(&self, id: &str) -> Option<&CauseVariant> {

@@ -227,6 +227,8 @@ pub(super) struct ScanProgress {
     /// Whether messages can arrive without a change of the depth.
     hides_arrivals: bool,
     pub(super) room: FillLevel,
+    /// Whether repeated reads would use up a delivery limit.
+    pub(super) has_limited_reads: bool,
     application_retries: ApplicationRetries,
     /// The scan that pages show until this one starts reading, which a replay can delay for hours. An automatic read
     /// keeps it until its end, if both fit into memory.
@@ -482,6 +484,7 @@ impl QueueScan {
             progress.why_not_followed = ScanTrigger::DepthChange.refusal(state, open.has_lock());
             progress.known_until = Timestamp::now();
             progress.room = state.room;
+            progress.has_limited_reads = state.has_limited_reads;
             progress.hides_arrivals = state.may_push_out || state.consumers > Some(0);
         }
         let coverage = match scans.overview.as_ref().zip(pipeline) {

@@ -206,7 +206,10 @@ impl Console {
         if filter.scan.is_some() || filter.has_text() {
             source.access().require_messages()?;
         }
-        let scan = self.scans.last(source);
+        // The first screen links to a cause without a scan. An older scan would lack its newer messages.
+        let is_whole_cause = !filter.cause.is_empty()
+            && *filter == MessageFilter { cause: filter.cause.clone(), ..MessageFilter::default() };
+        let scan = self.scans.last(source).filter(|_| !is_whole_cause);
         let progress = scan.as_ref().map(|scan| scan.progress()).filter(|progress| progress.result.is_some());
         let index = progress.as_ref().and_then(|progress| progress.index.as_ref());
         if filter.scan.is_some_and(|scan| !index.is_some_and(|index| index.arrivals.covers(scan))) {

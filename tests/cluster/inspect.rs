@@ -187,7 +187,7 @@ async fn inspect_with_broker_credentials_needs_no_secret() {
         amqp::connect(&endpoint, &AddressGuard::new(true, []), &world.vhost, "test").await.unwrap();
     lock::acquire(&connection, &endpoint, &world.vhost, DLQ).await.unwrap();
     let (code, _, err) = inspect(&world, &arguments, &[]).await;
-    assert!(code == 1 && err.contains("another replay, plan or inspection reads it"), "{err}");
+    assert!(code == 1 && err.contains("during another replay, plan or inspection"), "{err}");
     assert!(err.starts_with("waiting up to 60s"), "{err}");
     std::fs::remove_file(file).unwrap();
     world.broker.delete(&["users", &reader]).await;

@@ -25,7 +25,7 @@ const SHARED_FLAGS: [&str; 2] = ["Broker", "Cluster"];
 #[test]
 fn cli_reference_matches_the_help_texts() {
     let mut index = "# Command line\n\nThe help texts of all commands. As a plugin of kubectl, `redrive` is \
-                     `kubectl redrive`. [How to install it](../install/install.md#the-command-redrive).\n\n\
+                     `kubectl redrive`. [How to install it](../install/install.md#the-cli).\n\n\
                      | command | purpose |\n|---|---|\n"
         .to_owned();
     let mut sections = String::new();

@@ -46,9 +46,13 @@ manifest: {spec: {replayPolicy: {allowedTargets: [Exchange]}}}
 refused:
   - "spec: on Kafka, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others"
 ---
-case: on Kafka, a preset without a topic for originals
+case: on Kafka, the preset alone
 base: kafka
 manifest: {spec: {replayPolicy: {preset: OnCall}}}
+---
+case: on Kafka, edits without a topic for originals
+base: kafka
+manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: true}}}
 refused:
   - "spec: edits need a topic for the original records, and Kafka has no parking lot: name an existing topic in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false"
 ---

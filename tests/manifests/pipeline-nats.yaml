@@ -74,9 +74,13 @@ manifest: {spec: {replayPolicy: {allowedTargets: [Queue]}}}
 refused:
   - "spec: on NATS, replayPolicy.allowedTargets can list only WorkQueue and Discard: remove the others"
 ---
-case: on NATS, edits
+case: on NATS, the preset alone
 base: nats
 manifest: {spec: {replayPolicy: {preset: OnCall}}}
+---
+case: on NATS, edits
+base: nats
+manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: true}}}
 refused:
   - "spec: a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and edit with redrive replay --broker"
 ---

@@ -121,9 +121,13 @@ manifest: {spec: {replayPolicy: {allowedTargets: [Exchange]}}}
 refused:
   - "spec: on SQS, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others"
 ---
-case: on SQS, a preset without a queue for originals
+case: on SQS, the preset alone
 base: sqs
 manifest: {spec: {replayPolicy: {preset: OnCall}}}
+---
+case: on SQS, edits without a queue for originals
+base: sqs
+manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: true}}}
 refused:
   - "spec: edits need a queue for the original messages, and SQS has no parking lot: name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false"
 ---

@@ -82,6 +82,14 @@ impl<'a> BrokerView<'a> {
         }
     }
 
+    /// The key of a record. Its topic keeps the order of the records that share it.
+    pub fn ordering_key(self) -> Option<&'a [u8]> {
+        match self {
+            Self::Kafka(record) => record.key,
+            Self::RabbitMq | Self::Sqs(_) | Self::Nats(_) => None,
+        }
+    }
+
     pub fn group(self) -> Option<&'a str> {
         match self {
             Self::Sqs(view) => view.group,

@@ -1,11 +1,11 @@
 //! The audit file and the archives of a replay without a cluster. Only their owner can read them.
 
-use std::fs::{File, OpenOptions, Permissions};
-use std::io;
+use std::fs::{DirBuilder, File, OpenOptions, Permissions};
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
+use std::{env, io};
 
 use jiff::Timestamp;
 use rustix::fs::{AtFlags, CWD, linkat};
@@ -18,6 +18,19 @@ use crate::actions::create::generated_name;
 pub(super) fn replay_name(queue: &str, now: Timestamp) -> String {
     let stem = queue.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     format!("{}-{:06}", generated_name(&stem, now).trim_start_matches('-'), now.subsec_microsecond())
+}
+
+/// Where archives and audit files are kept by default. `None` for a user without a home directory.
+pub(crate) fn state_directory() -> Option<PathBuf> {
+    let configured = env::var_os("XDG_STATE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
+    Some(configured.or_else(|| Some(env::home_dir()?.join(".local/state")))?.join("redrive"))
+}
+
+/// Creates the state directory. It falls back to the current one, because a container's home can be read-only.
+pub(crate) fn create_state_directory() -> io::Result<PathBuf> {
+    let create = |path: &PathBuf| DirBuilder::new().recursive(true).mode(0o700).create(path).is_ok();
+    let usable = state_directory().filter(|path| create(path) && create_unnamed(path).is_ok());
+    usable.map_or_else(env::current_dir, Ok)
 }
 
 /// Opens a file for appending, and syncs its directory entry. It fails for a pipe or a device, which can't be synced.
@@ -63,8 +76,8 @@ impl DirectReplay {
         std::iter::once(first.to_owned()).chain(further).take(self.parts.len()).collect()
     }
 
-    pub(crate) fn default_audit_file(&self) -> PathBuf {
-        format!("{}.audit.jsonl", self.name).into()
+    pub(crate) fn default_audit_file(&self, directory: &Path) -> PathBuf {
+        directory.join(format!("{}.audit.jsonl", self.name))
     }
 
     pub(crate) fn default_archive(&self, directory: &Path) -> PathBuf {

@@ -7,7 +7,7 @@
 mod archive;
 mod assignment;
 mod draft;
-mod files;
+pub(crate) mod files;
 pub(crate) mod ledger;
 mod pipelines;
 mod plan;

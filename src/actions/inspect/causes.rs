@@ -3,6 +3,8 @@
 use k8s_openapi::jiff::Timestamp;
 use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
 use redrive_replay::cause::header_spread::HeaderSpread;
+use redrive_replay::cause::message_statistics::MessageStatistics;
+use redrive_replay::cause::row::SeenPeriod;
 use redrive_replay::cause::{Cause, CauseExample, CauseGroup, CauseSummary, SharedValue, VariantSummary};
 use redrive_replay::inspection::body_traits::TraitCount;
 use serde::Serialize;
@@ -44,6 +46,8 @@ pub(crate) struct CauseReport {
     pub(crate) first_sent: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) last_sent: Option<Timestamp>,
+    #[serde(skip)]
+    pub(crate) period: SeenPeriod,
     pub(crate) activity: CauseActivity,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) min_attempts: Option<u64>,
@@ -130,6 +134,7 @@ impl CauseReport {
             source_queue: cause.source_queue().map(str::to_owned),
             first_failure: first.and_then(timestamp),
             last_failure: last.and_then(timestamp),
+            period: SeenPeriod::new(times, true),
             min_attempts,
             max_attempts,
             example,
@@ -152,17 +157,21 @@ impl CauseReport {
         }
     }
 
-    /// The first and last time of failure, or else of sending.
-    pub(crate) fn period(&self) -> (Option<Timestamp>, Option<Timestamp>) {
-        (self.first_failure.or(self.first_sent), self.last_failure.or(self.last_sent))
-    }
-
-    pub(super) fn set_activity(&mut self, is_complete: bool, read: Timestamp) {
-        let seconds = |time: Timestamp| time.as_second().unsigned_abs();
-        let (first, last) = self.period();
-        let times = first.map(seconds).zip(last.map(seconds));
-        self.activity =
-            CauseActivity::of(&CauseEvidence { times, count: self.count, is_complete, read }, read);
+    pub(super) fn set_activity(
+        &mut self,
+        statistics: &MessageStatistics,
+        has_counted_all: bool,
+        read: Timestamp,
+    ) {
+        let has_failure_times = statistics.has_failure_times(&self.ids);
+        let evidence = CauseEvidence {
+            times: statistics.dead_letter_times(&self.ids),
+            count: self.count,
+            is_complete: has_counted_all && has_failure_times,
+            read,
+        };
+        self.activity = CauseActivity::of(&evidence, read);
+        self.period.has_send_times = !has_failure_times;
     }
 
     pub(super) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {

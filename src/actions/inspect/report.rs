@@ -28,6 +28,9 @@ pub(crate) struct InspectReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) messages: Option<u64>,
     pub(crate) read: u64,
+    /// The messages that have failed, and wait for another attempt. Missing if they can't be counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) retrying: Option<u64>,
     /// Of the whole queue, regardless of the filters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next_expiry: Option<NextExpiry>,

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_replay::cause::row::CauseRow;
 use redrive_replay::dead_letter::pipeline_queues::DeadLetterQueueUse;
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_topology::read_safety::ReaderOptions;
@@ -48,7 +49,7 @@ pub(super) enum CauseReadError {
     Replay,
     #[error("only the first {0} pipelines with dead letters are read")]
     TooMany(usize),
-    #[error("the read has not ended yet")]
+    #[error("the first read is still running")]
     Pending,
     #[error("the broker has not opened the queue in time")]
     Timeout,
@@ -97,16 +98,22 @@ impl CauseRead {
         // A message of an unknown work queue can be another tenant's.
         let shows_properties = !is_shared || scan.visitor.unknown == 0;
         let is_complete = scan.coverage.is_complete();
-        let mut causes = Vec::from_iter(statistics.all_causes().into_iter().map(|summary| {
-            let is_complete = is_complete && statistics.has_failure_times(std::slice::from_ref(&summary.id));
-            let evidence =
-                CauseEvidence { times: summary.times, count: summary.count, is_complete, read: time };
-            let cause = &summary.cause;
-            let label =
-                if shows_properties { cause.summary_with_properties() } else { cause.summary().to_owned() };
-            let line = to_line(&summary.id, &label, summary.count, *messages);
-            (CauseLine { activity: CauseActivity::of(&evidence, time), ..line }, evidence)
-        }));
+        let summaries = statistics.all_causes();
+        let mut causes =
+            Vec::from_iter(statistics.cause_rows().into_iter().zip(summaries).map(|(mut row, summary)| {
+                let ids = std::slice::from_ref(&row.id);
+                let evidence = CauseEvidence {
+                    times: statistics.dead_letter_times(ids),
+                    count: row.count,
+                    is_complete: is_complete && statistics.has_failure_times(ids),
+                    read: time,
+                };
+                if !shows_properties {
+                    summary.cause.summary().clone_into(&mut row.summary);
+                }
+                row.text = row.text.filter(|_| scan.visitor.unknown == 0);
+                (CauseLine::new(row, *messages, CauseActivity::of(&evidence, time)), evidence)
+            }));
         // The largest cause is always kept.
         if let Some(others) = causes.get_mut(1..) {
             others.sort_by_key(|(line, _)| urgency(line));
@@ -140,25 +147,21 @@ impl CauseRead {
 }
 
 pub(crate) fn urgency(line: &CauseLine) -> Reverse<(bool, bool, u64)> {
-    Reverse((line.activity == CauseActivity::New, line.activity.is_failing(), line.count))
+    Reverse((line.activity == CauseActivity::New, line.activity.is_failing(), line.row.count))
 }
 
-pub(crate) fn to_line(id: &str, summary: &str, count: u64, messages: u64) -> CauseLine {
-    let percent = Some(count.saturating_mul(100) / messages.max(1));
-    CauseLine {
-        id: id.to_owned(),
-        summary: summary.to_owned(),
-        count,
-        percent,
-        activity: CauseActivity::Unknown,
-    }
-}
-
-/// A survey is too rare to show whether a cause still fails.
+/// A status has no error text, and neither the first failure of a cause nor its last.
 pub(super) fn list_of_survey(survey: &DeadLetterSurvey) -> Option<CauseList> {
     let messages = survey.messages?.unsigned_abs();
-    let causes =
-        survey.causes.iter().map(|one| to_line(&one.id, &one.summary, one.count.unsigned_abs(), messages));
+    let causes = survey.causes.iter().map(|one| {
+        let row = CauseRow {
+            id: one.id.clone(),
+            summary: one.summary.clone(),
+            count: one.count.unsigned_abs(),
+            ..CauseRow::default()
+        };
+        CauseLine::new(row, messages, CauseActivity::Unknown)
+    });
     Some(CauseList {
         age: DataAge::Earlier(survey.surveyed.0),
         messages,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use redrive_replay::cause::activity::{CauseActivity, describe_age};
+use redrive_replay::cause::row::{CauseRow, percent};
 use redrive_replay::inspection::depth_trend::DepthTrend;
 use redrive_topology::routes::notes::list_names;
 use serde::ser::SerializeMap;
@@ -116,6 +117,12 @@ pub(crate) struct PipelineRow {
 }
 
 impl PipelineRow {
+    pub(crate) fn is_failing(&self) -> bool {
+        self.trend.growth.is_growing()
+            || self.retrying.is_ok_and(|count| count > 0)
+            || self.causes.as_ref().is_some_and(CauseList::has_recent_failures)
+    }
+
     /// Only for a queue that has messages, and no survey that shows their age.
     pub(crate) fn expiry_bound(&self) -> Option<String> {
         let retention = self.pipeline.status.as_ref()?.effective.as_ref()?.dead_letter.retention?;
@@ -153,8 +160,8 @@ impl CauseList {
     pub(crate) fn label(&self, cause: &CauseLine) -> String {
         let base = if self.is_complete { "" } else { " of those read" };
         match cause.percent {
-            Some(percent) => format!("{} ({percent}%{base})", cause.summary),
-            None => cause.summary.clone(),
+            Some(percent) => format!("{} ({percent}%{base})", cause.row.summary),
+            None => cause.row.summary.clone(),
         }
     }
 
@@ -184,19 +191,28 @@ impl CauseList {
 
     /// The messages that the first `shown` causes leave out.
     pub(crate) fn messages_beyond(&self, shown: usize) -> u64 {
-        self.causes.iter().take(shown).fold(self.messages, |rest, cause| rest.saturating_sub(cause.count))
+        self.causes.iter().take(shown).fold(self.messages, |rest, cause| rest.saturating_sub(cause.row.count))
+    }
+
+    pub(crate) fn has_recent_failures(&self) -> bool {
+        self.causes.iter().any(|cause| cause.activity.is_failing())
     }
 }
 
-/// It contains no error text.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct CauseLine {
-    pub(crate) id: String,
-    pub(crate) summary: String,
-    pub(crate) count: u64,
+    #[serde(flatten)]
+    pub(crate) row: CauseRow,
     /// `None` if the list no longer covers the queue.
     pub(crate) percent: Option<u64>,
     pub(crate) activity: CauseActivity,
+}
+
+impl CauseLine {
+    /// `messages` is the total of all causes.
+    pub(crate) fn new(row: CauseRow, messages: u64, activity: CauseActivity) -> Self {
+        Self { percent: Some(percent(row.count, messages)), row, activity }
+    }
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -210,6 +226,9 @@ pub(crate) struct QueueOverviewRow {
     /// Whether a retry queue of its work queues has messages.
     #[serde(skip)]
     pub(crate) has_retries: bool,
+    /// The number of those messages, unless other work queues share a retry queue.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) retrying: Option<u64>,
     #[serde(flatten)]
     pub(crate) age: DataAge,
     #[serde(flatten)]
@@ -222,6 +241,10 @@ pub(crate) struct QueueOverviewRow {
 }
 
 impl QueueOverviewRow {
+    pub(crate) fn has_uncounted_retries(&self) -> bool {
+        self.has_retries && self.retrying.is_none()
+    }
+
     /// Whether a cause can still fail although its dead letters have stopped.
     pub(crate) fn may_hide_failures(&self) -> bool {
         self.has_retries || self.collection.as_ref().is_some_and(|report| !report.is_idle)
@@ -264,7 +287,8 @@ impl DeadLetterOverview {
             let is_other = !queue.routes.role.keeps_messages();
             (is_other, Reverse(trend.growth.per_minute()), queue.messages == Some(0), Reverse(queue.messages))
         });
-        let names = list_names(self.queues.iter().filter(|row| row.has_retries).map(|row| &row.queue.name));
+        let uncounted = self.queues.iter().filter(|row| row.has_uncounted_retries());
+        let names = list_names(uncounted.map(|row| &row.queue.name));
         if !names.is_empty() {
             self.omissions
                 .push(format!("Not counted: messages that are retrying now, and can still reach {names}."));

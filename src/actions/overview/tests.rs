@@ -203,10 +203,10 @@ async fn new_fault_comes_first_and_an_unchanged_queue_is_read_only_every_five_mi
     let row = &after.pipelines[0];
     assert_eq!((row.dead_letters, row.trend.growth.to_string().as_str()), (Some(3), "+1/min"));
     let causes = row.causes.iter().flat_map(|list| &list.causes);
-    let causes = Vec::from_iter(
-        causes.map(|one| format!("{}% {}", one.percent.unwrap(), one.activity.describe(after.now))),
-    );
-    assert_eq!(causes, ["33% new", "66% ended 6 min ago"]);
+    let causes = Vec::from_iter(causes.map(|one| {
+        format!("{}% {:?} {}", one.percent.unwrap(), one.activity, one.row.period.to_cells(after.now)[1])
+    }));
+    assert_eq!(causes, ["33% New 5 s ago", "67% Ended 6 min ago"]);
     assert_eq!(["orders", "payments", "emails"].map(|queue| incident.deliveries(queue)), [20, 7, 0]);
 }
 
@@ -290,7 +290,7 @@ async fn full_queue_has_unknown_growth_and_no_ended_cause() {
     incident.connector.broker.set_max_length("emails.dlq", 2);
     let overview = incident.watch(370).await;
     let row = &overview.pipelines[0];
-    assert_eq!(row.causes.as_ref().unwrap().causes[0].activity.describe(overview.now), "unknown");
+    assert!(!row.causes.as_ref().unwrap().causes[0].activity.has_ended());
     for trend in [&row.trend, &overview.queues[0].trend] {
         assert_eq!(trend.growth.to_string(), "unknown (full)");
     }

@@ -197,14 +197,17 @@ impl WatchedBroker {
         let retrying = BTreeSet::from_iter(filled.flat_map(|queue| &queue.routes.returns_to));
         for queue in queues.values().filter(|queue| is_wanted(queue)) {
             let has_retries = queue.routes.work_queues.iter().any(|name| retrying.contains(name));
-            overview.queues.push(self.queue_row(queue.clone(), has_retries, *received, attempt));
+            let retry_queues = || ApplicationRetryQueues::find(&queue.routes.work_queues, queues.values());
+            let retrying =
+                counts.ok().filter(|_| has_retries).and_then(|counts| retry_queues().count(counts).ok());
+            let row = self.queue_row(queue.clone(), *received, attempt);
+            overview.queues.push(QueueOverviewRow { has_retries, retrying, ..row });
         }
     }
 
     fn queue_row(
         &self,
         mut queue: DiscoveredQueue,
-        has_retries: bool,
         mut counted: Timestamp,
         attempt: &OverviewAttempt,
     ) -> QueueOverviewRow {
@@ -225,7 +228,8 @@ impl WatchedBroker {
             queue,
             broker: self.url.clone(),
             is_approximate: self.is_billed(),
-            has_retries,
+            has_retries: false,
+            retrying: None,
             age: DataAge::of_answer(counted, attempt.now),
             trend,
             causes: None,

@@ -251,8 +251,8 @@ pub struct CauseCount {
     pub summary: String,
     /// The number of messages.
     pub count: i64,
-    /// The first failure with this cause. In a survey of messages without a timestamp: when the cause was
-    /// first seen.
+    /// In a plan: the first failure with this cause, before any retries. In status.deadLetters: when its first dead
+    /// letter failed for good, or without a timestamp, when the operator first found it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub since: Option<Time>,

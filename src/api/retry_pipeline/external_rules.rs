@@ -142,7 +142,7 @@ impl ExternalRules {
             serde_json::json!(targets(self.broker))
         );
         let originals = "!has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || \
-            !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))";
+            !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)";
         [
             (ownership, self.needs_external()),
             (targets, self.invalid_target()),

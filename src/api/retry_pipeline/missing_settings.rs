@@ -97,6 +97,13 @@ impl RetryPipeline {
         forbidden.map(|(job, _)| job).collect()
     }
 
+    /// Leaves out the jobs whose target the broker lacks.
+    pub(crate) fn allowed_on_call_jobs(&self) -> Vec<&'static str> {
+        let is_absent = |need: &PolicyNeed| matches!(need, PolicyNeed::Target(kind) if !self.spec.broker_has_target(*kind));
+        let jobs = self.possible_on_call_jobs().filter(|(_, needs)| !needs.iter().any(is_absent));
+        jobs.filter(|(_, needs)| self.missing_settings(needs).is_none()).map(|(job, _)| job).collect()
+    }
+
     /// The jobs that need an approval with the preset.
     pub(crate) fn approved_on_call_jobs(&self) -> &'static str {
         if self.spec.broker.keeps_originals() { "edit and discard" } else { "discard" }
@@ -114,9 +121,6 @@ impl RetryPipeline {
             missing.patch["spec"]["replayPolicy"] = originals.unwrap_or_default();
         }
         missing.patch["spec"]["replayPolicy"]["preset"] = json!(ReplayPreset::OnCall);
-        if !self.spec.broker.keeps_originals() {
-            missing.patch["spec"]["replayPolicy"]["allowEdit"] = json!(false);
-        }
         missing.allows_unapproved_edits = false;
         Some(missing)
     }

@@ -75,8 +75,10 @@ pub struct CollectorStatus {
 
 impl<'de> Deserialize<'de> for RetryPipelineSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut fields = serde_json::Map::deserialize(deserializer)?;
+        super::preset::limit_to_broker(&mut fields);
         // `remote = "Self"` derives an inherent function of this name.
-        let mut spec = Self::deserialize(deserializer)?;
+        let mut spec = Self::deserialize(serde_json::Value::Object(fields)).map_err(de::Error::custom)?;
         if let Some(nats) = spec.broker.nats() {
             spec.source.queue.name = format!("{}.{}", nats.stream, nats.consumer);
         }

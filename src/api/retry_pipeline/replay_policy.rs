@@ -41,7 +41,7 @@ fn trace_url(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 #[schemars(rename = "ReplayPolicy")]
 pub struct ReplayPolicy {
     /// OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking
-    /// lot for the originals of edits. On Kafka and SQS, edits need originalsQueue. On NATS, set allowEdit to false.
+    /// lot for the originals of edits. On Kafka and SQS it allows edits only with originalsQueue, and on NATS never.
     /// Another user must approve each edit and discard. Fields that you set override it. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preset: Option<ReplayPreset>,

@@ -20,6 +20,7 @@ use super::client::KafkaClient;
 use super::cluster_view::ClusterView;
 use super::config::KafkaEndpoint;
 use super::context::OtherTopics;
+use super::depth_history::read_depth_history;
 use super::discovery::{count_failure_topics, count_topics, discover_topics};
 use super::ledger::DeadLetterTopic;
 use super::ledger_state::to_ledger_state;
@@ -29,8 +30,8 @@ use super::writer::{TopicWriter, open_room};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DeadLetterTopics,
-    DiscoveredQueue, LedgerState, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError,
-    Transfer, unless_missing,
+    DiscoveredQueue, EarlierDepth, LedgerState, ListedQueue, OpenOptions, QueueLock, QueueObserver,
+    QueueWriter, ScanError, Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
 
@@ -145,6 +146,14 @@ impl Broker for Kafka {
         names: Vec<String>,
     ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
         Box::pin(count_topics(&self.cluster, names))
+    }
+
+    fn depth_history<'a>(
+        &'a self,
+        _: &'a str,
+        topic: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
+        Box::pin(async move { read_depth_history(&self.dead_letter_topic(topic)).await })
     }
 
     fn has_queue<'a>(&'a self, _: &'a str, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {

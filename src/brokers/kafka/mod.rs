@@ -9,6 +9,7 @@ pub(crate) mod client;
 mod cluster_view;
 pub(crate) mod config;
 mod context;
+mod depth_history;
 mod discovery;
 mod groups;
 pub(crate) mod ledger;

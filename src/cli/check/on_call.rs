@@ -13,6 +13,7 @@ const MAX_LISTED_PIPELINES: usize = 10;
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct OnCallReport {
+    allowed_jobs: Vec<&'static str>,
     forbidden_jobs: Vec<&'static str>,
     /// The command that allows them all.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -34,6 +35,7 @@ impl OnCallReport {
             has_message_key: pipeline.spec.message_key.is_some(),
             can_edit: pipeline.spec.broker.keeps_originals(),
             approved_jobs: pipeline.approved_on_call_jobs(),
+            allowed_jobs: pipeline.allowed_on_call_jobs(),
             forbidden_jobs: pipeline.forbidden_on_call_jobs(),
             originals_queue: missing
                 .as_ref()
@@ -51,14 +53,11 @@ impl OnCallReport {
                 "a search such as orderId=4711 needs spec.messageKey, for example {body: /orderId}.",
             );
         }
-        let Some(command) = &self.command else {
-            let edit = if self.can_edit { ", edit" } else { "" };
-            return write_finding(
-                out,
-                "On-call: ",
-                &format!("the pipeline allows replay, search, export{edit} and discard."),
-            );
-        };
+        if !self.allowed_jobs.is_empty() {
+            let edit = if self.can_edit { "" } else { " An edit needs `redrive replay --broker`." };
+            write_finding(out, "On-call can: ", &format!("{}.{edit}", self.allowed_jobs.join(", ")));
+        }
+        let Some(command) = &self.command else { return };
         let jobs = self.forbidden_jobs.join(", ");
         write_finding(
             out,

@@ -10,6 +10,7 @@ use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::actions::leased_read::mark_count;
 use crate::brokers::interface::Capabilities;
+use crate::cli::cause_cells::RETRYING;
 use crate::cli::replay::text::{buckets, number, paragraph};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
 
@@ -94,6 +95,9 @@ fn totals(report: &InspectReport) -> String {
         }
         None => format!("{queue}: a stream, {read} messages read\n"),
     };
+    if let Some(retrying) = report.retrying.filter(|count| *count > 0) {
+        let _ = writeln!(out, "{} retrying, {RETRYING}", count(retrying));
+    }
     if let Some(expiry) = report.next_expiry {
         paragraph(&mut out, "Next expiry: ", &expiry.describe(report.time));
     }

@@ -25,6 +25,7 @@ use super::follow::Screen;
 use super::interactive::confirm_start;
 use super::listing::describe_listing;
 use super::{Ending, ReplayArguments, refused, text};
+use crate::actions::direct_replay::files::create_state_directory;
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver, PlanRefusal};
 use crate::actions::readable_queue::ReadableQueue;
@@ -78,11 +79,12 @@ pub(super) struct DirectArguments {
     #[arg(long, value_name = "VHOST", group = "direct")]
     vhost: Option<String>,
 
-    /// Append the audit records to this file. Default: QUEUE-TIME.audit.jsonl.
+    /// Append the audit records to this file. Default: QUEUE-TIME.audit.jsonl, in the default directory of --archive.
     #[arg(long, value_name = "FILE", group = "direct")]
     audit_file: Option<PathBuf>,
 
-    /// The new file in which the messages are saved before they leave the queue. Default: QUEUE-TIME.archive.jsonl.
+    /// The new file in which the messages are saved before they leave the queue. Default: QUEUE-TIME.archive.jsonl
+    /// in ~/.local/state/redrive, or with --yes in the current directory.
     #[arg(long, value_name = "FILE", group = "direct")]
     archive: Option<PathBuf>,
 
@@ -112,21 +114,26 @@ pub(super) struct DirectArguments {
     message_key: Option<KeyLocation>,
 }
 
-impl DirectArguments {
+impl ReplayArguments {
+    /// Scripts, which need `--yes`, expect the files in the current directory.
+    fn default_directory(&self) -> PathBuf {
+        (!self.yes).then(create_state_directory).and_then(Result::ok).unwrap_or_default()
+    }
+
     /// The audit file, and the first archive.
     fn files(&self, direct: &DirectReplay) -> (PathBuf, Option<PathBuf>) {
-        let audit = self.audit_file.clone().unwrap_or_else(|| direct.default_audit_file());
-        let archive = self.archive.clone().unwrap_or_else(|| direct.default_archive(Path::new("")));
-        (audit, (!self.no_archive).then_some(archive))
+        let DirectArguments { audit_file, archive, no_archive, .. } = &self.direct;
+        let audit =
+            audit_file.clone().unwrap_or_else(|| direct.default_audit_file(&self.default_directory()));
+        let archive = || archive.clone().unwrap_or_else(|| direct.default_archive(&self.default_directory()));
+        (audit, (!no_archive).then(archive))
     }
 
-    fn archive_directory(&self) -> Option<&Path> {
-        let directory = self.archive.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
-        (!self.no_archive).then_some(directory)
+    fn archive_directory(&self) -> Option<PathBuf> {
+        let named = self.direct.archive.as_deref().map(|file| file.parent().unwrap_or(file).to_owned());
+        (!self.direct.no_archive).then(|| named.unwrap_or_else(|| self.default_directory()))
     }
-}
 
-impl ReplayArguments {
     pub(super) fn is_direct(&self) -> bool {
         self.pipeline.is_none() && !self.batch_of.is_given()
     }
@@ -220,7 +227,8 @@ pub(super) async fn run(
     }
     stop_on_signals(chosen.stop.clone())?;
     let spec = super::search::select_matches(arguments, spec, &chosen).await?;
-    let archive_directory = arguments.direct.archive_directory().filter(|_| !spec.dry_run);
+    let archive_directory = arguments.archive_directory().filter(|_| !spec.dry_run);
+    let archive_directory = archive_directory.as_deref();
     let broker = chosen.broker.client();
     if let Some(directory) = archive_directory.filter(|_| arguments.yes) {
         broker.storage().leased_queues().inspect(|queues| queues.keep_next_read(directory));
@@ -299,7 +307,7 @@ async fn review_and_run(
         return Ok(untouched(questions::NEEDS_UNKNOWN_FLAG));
     }
     if spec.dry_run {
-        return Ok(end_dry_run(&arguments.direct, spec, &direct));
+        return Ok(end_dry_run(arguments, spec, &direct));
     }
     let confirm = async {
         if needs_consent {
@@ -308,7 +316,7 @@ async fn review_and_run(
         confirm_start(arguments, &replays, capabilities).await
     };
     chosen.stop.run_until_cancelled(confirm).await.ok_or(ReplayStartError::Interrupted)??;
-    let audit_file = match prepare(&arguments.direct, &mut direct, &chosen.stop).await {
+    let audit_file = match prepare(arguments, &mut direct, &chosen.stop).await {
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
     };
@@ -317,7 +325,7 @@ async fn review_and_run(
     Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
 }
 
-fn end_dry_run(arguments: &DirectArguments, spec: &DlqReplaySpec, direct: &DirectReplay) -> Ending {
+fn end_dry_run(arguments: &ReplayArguments, spec: &DlqReplaySpec, direct: &DirectReplay) -> Ending {
     let words = direct.capabilities().words;
     let (audit, archive) = arguments.files(direct);
     if let Err(error) = DirectReplay::check_files(&audit, archive.as_deref()) {
@@ -451,7 +459,7 @@ fn describe_unplanned(
 
 /// Prepares the replay, and prints the names of its files.
 async fn prepare(
-    arguments: &DirectArguments,
+    arguments: &ReplayArguments,
     direct: &mut DirectReplay,
     stop: &CancellationToken,
 ) -> Result<Arc<File>, DirectReplayError> {

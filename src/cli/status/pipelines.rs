@@ -89,7 +89,7 @@ pub(super) async fn read(
 fn pipeline_row(row: &PipelineRow, now: Timestamp) -> PipelineStatusRow<'_> {
     let pipeline = &*row.pipeline;
     let top_cause =
-        |list: &CauseList| Some(list.label(list.causes.iter().min_by_key(|cause| Reverse(cause.count))?));
+        |list: &CauseList| Some(list.label(list.causes.iter().min_by_key(|cause| Reverse(cause.row.count))?));
     PipelineStatusRow {
         namespace: pipeline.namespace().unwrap_or_default(),
         name: pipeline.name_any(),

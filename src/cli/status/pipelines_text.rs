@@ -8,7 +8,7 @@ use redrive_replay::words::BrokerWords;
 
 use super::StatusArguments;
 use super::text::{
-    cause_cells, collection_notes, count, depth, estimate_note, notes, queue_table, sparkline,
+    QueueCauses, cause_table, collection_notes, count, depth, estimate_note, notes, queue_table, sparkline,
 };
 use crate::actions::overview::{
     DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow, full_name, is_awaiting_approval,
@@ -29,9 +29,11 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
         0 => "No pipeline was found.\n".to_owned(),
         _ => arguments.table(head, pipelines.iter().map(|row| pipeline_cells(row, *now))),
     };
-    let causes = pipelines.iter().filter_map(|row| {
-        Some(cause_cells(&full_name(&row.pipeline), row.causes.as_ref()?, row.age, arguments.all, *now))
-    });
+    let causes = Vec::from_iter(pipelines.iter().map(|row| QueueCauses {
+        name: full_name(&row.pipeline),
+        retrying: row.retrying.unwrap_or(0),
+        list: row.causes.as_ref(),
+    }));
     let recoveries = pipelines.iter().filter_map(|row| recovery_cells(&row.pipeline));
     let expiries = pipelines
         .iter()
@@ -40,7 +42,7 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
         first,
         arguments.table(["NAMESPACE", "PIPELINE", "NEXT EXPIRY"], expiries),
         queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now, BrokerWords::COMMON),
-        arguments.table(["PIPELINE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], causes.flatten()),
+        cause_table(arguments, ["PIPELINE", "MESSAGES"], &causes, *now),
         collection_notes(arguments, overview),
         arguments.table(["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"], recoveries),
         notes(pipelines.iter().flat_map(|row| recovery_notes(&row.pipeline, *now))),
@@ -87,7 +89,7 @@ fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 8] {
         sparkline(&row.trend.depths),
         count(row.retrying.ok().map(u64::cast_signed)),
         row.age.describe(now),
-        pipeline_state(&row.pipeline).to_owned(),
+        pipeline_state(&row.pipeline).to_owned() + if row.is_failing() { ", failing" } else { "" },
     ]
 }
 

@@ -9,7 +9,7 @@ use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::roles::RouteRole;
 use serde_json::json;
 
-use super::text::{cause_cells, collection_notes, estimate_note, notes, queue_table};
+use super::text::{QueueCauses, cause_table, collection_notes, estimate_note, notes, queue_table};
 use super::{StatusArguments, StatusCommandError, StatusScreen};
 use crate::actions::missing::suggest_vhost;
 use crate::actions::missing_dlq::ConsumerWithoutDlq;
@@ -91,13 +91,13 @@ fn describe_consumers(arguments: &StatusArguments, without_dlq: &[String]) -> St
 }
 
 fn describe_causes(arguments: &StatusArguments, overview: &DeadLetterOverview, words: BrokerWords) -> String {
-    let rows = overview.queues.iter().filter_map(|row| {
-        Some(cause_cells(&row.queue.name, row.causes.as_ref()?, row.age, arguments.all, overview.now))
-    });
-    let table = arguments.table(
-        [&words.queue.to_uppercase(), "CAUSE", &words.messages.to_uppercase(), "ACTIVITY", "AS OF", "ERROR"],
-        rows.flatten(),
-    );
+    let queues = Vec::from_iter(overview.queues.iter().map(|row| QueueCauses {
+        name: row.queue.name.clone(),
+        retrying: row.retrying.unwrap_or(0),
+        list: row.causes.as_ref(),
+    }));
+    let head = [&*words.queue.to_uppercase(), &words.messages.to_uppercase()];
+    let table = cause_table(arguments, head, &queues, overview.now);
     if table.is_empty() { table } else { format!("\n{table}") }
 }
 

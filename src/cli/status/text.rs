@@ -1,13 +1,15 @@
 //! The parts of the text that a cluster and a broker share.
 
 use jiff::Timestamp;
+use redrive_replay::cause::row::describe_percent;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::StatusArguments;
 use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
-use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, QueueOverviewRow};
+use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, OmissionReasons, QueueOverviewRow};
 use crate::brokers::interface::DiscoveredQueue;
+use crate::cli::cause_cells::{RETRYING, cause_cells};
 use crate::cli::escape::clean;
 use crate::cli::replay::text::{number, paragraph};
 
@@ -30,15 +32,14 @@ pub(super) fn estimate_note(overview: &DeadLetterOverview) -> Option<String> {
     overview.has_approximate_counts().then(|| format!("{APPROXIMATE_COUNTS} {expiry}"))
 }
 
-/// One bar for each minute, from the lowest depth to the highest.
+/// One bar for each minute, from zero to the highest depth.
 pub(super) fn sparkline(depths: &[Option<u64>]) -> String {
     let minutes = Vec::from_iter(depths.iter().skip(1).step_by(2).copied());
     let Some(highest) = minutes.iter().flatten().max().filter(|highest| **highest > 0) else {
         return "-".to_owned();
     };
-    let lowest = minutes.iter().flatten().min().unwrap_or(highest);
     let bar = |depth: u64| {
-        let share = (depth - lowest) as f64 / (highest - lowest).max(1) as f64;
+        let share = depth as f64 / *highest as f64;
         BARS[(share * (BARS.len() - 1) as f64).ceil() as usize]
     };
     minutes.iter().map(|depth| depth.map_or(NOT_SEEN, bar)).collect()
@@ -102,32 +103,55 @@ fn with_expiry<T>([_vhost, name, messages, growth, trend, age, senders]: [T; 7],
     [name, messages, growth, trend, age, expiry, senders]
 }
 
-/// The rows of the table of causes for one pipeline or queue. `counted` is the age of its count.
-pub(super) fn cause_cells(
-    name: &str,
-    list: &CauseList,
-    counted: DataAge,
-    shows_all: bool,
+/// What the table of causes shows of one pipeline or queue.
+pub(super) struct QueueCauses<'a> {
+    pub(super) name: String,
+    pub(super) retrying: u64,
+    pub(super) list: Option<&'a CauseList>,
+}
+
+impl QueueCauses<'_> {
+    fn to_rows(&self, shows_all: bool, now: Timestamp) -> Vec<[String; 6]> {
+        let plain_row = |label: &str, messages: u64, error: &str| {
+            let count = count(Some(messages.cast_signed()));
+            (messages > 0).then(|| [&self.name, label, &count, "-", "-", error].map(str::to_owned))
+        };
+        let mut rows = Vec::from_iter(plain_row("retrying", self.retrying, RETRYING));
+        let Some(list) = self.list else { return rows };
+        let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
+        let shown = if shows_all { list.causes.len() } else { failing.max(SHOWN_CAUSES) };
+        for cause in list.causes.iter().take(shown) {
+            let [id, mut count, first_seen, last_seen, error] = cause_cells(&cause.row, now);
+            let base = if list.is_complete { "" } else { " of those read" };
+            count.extend(cause.percent.map(|percent| format!(" ({}{base})", describe_percent(percent))));
+            rows.push([self.name.clone(), id, count, first_seen, last_seen, error]);
+        }
+        rows.extend(plain_row("others", list.messages_beyond(shown), "-"));
+        rows.extend(plain_row("not read", list.missing, "-"));
+        rows
+    }
+
+    /// A cause may have failed again since an old read.
+    fn age_note(&self, now: Timestamp) -> Option<(String, String)> {
+        let age = DataAge::of_answer(self.list?.age.time()?, now);
+        (!age.is_live()).then(|| (self.name.clone(), format!("read {}", age.describe(now))))
+    }
+}
+
+/// `title` heads the column of the names, and `messages` that of the counts.
+pub(super) fn cause_table(
+    arguments: &StatusArguments,
+    [title, messages]: [&str; 2],
+    queues: &[QueueCauses<'_>],
     now: Timestamp,
-) -> Vec<[String; 6]> {
-    let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
-    let shown = if shows_all { list.causes.len() } else { failing.max(SHOWN_CAUSES) };
-    let cells = |id: &str, messages: u64, activity: &str, age: DataAge, error: &str| {
-        [name, id, &count(Some(messages.cast_signed())), activity, &age.describe(now), error]
-            .map(str::to_owned)
-    };
-    let causes = list.causes.iter().take(shown);
-    let mut rows = Vec::from_iter(
-        causes.map(|one| cells(&one.id, one.count, &one.activity.describe(now), list.age, &list.label(one))),
-    );
-    let rest = list.messages_beyond(shown);
-    if rest > 0 {
-        rows.push(cells("others", rest, "-", list.age, "-"));
+) -> String {
+    let rows = queues.iter().flat_map(|queue| queue.to_rows(arguments.all, now));
+    let table = arguments.table([title, "CAUSE", messages, "FIRST SEEN", "LAST SEEN", "ERROR"], rows);
+    let mut ages = OmissionReasons::default();
+    for (name, age) in queues.iter().filter_map(|queue| queue.age_note(now)) {
+        ages.add(name, age);
     }
-    if list.missing > 0 {
-        rows.push(cells("not read", list.missing, "-", counted, "-"));
-    }
-    rows
+    table + &notes(ages.to_sentences("Causes of").into_iter())
 }
 
 fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue, words: BrokerWords) -> String {
@@ -152,9 +176,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sparkline_shows_a_small_rise_and_marks_time_that_was_not_seen() {
-        let depths = [None, Some(9_000), Some(9_001), Some(9_070)].map(|depth| [None, depth]).concat();
-        assert_eq!(sparkline(&depths), "·▁▂█");
+    fn sparkline_starts_at_zero_and_marks_time_that_was_not_seen() {
+        let depths = [None, Some(0), Some(1_814), Some(2_902)].map(|depth| [None, depth]).concat();
+        assert_eq!(sparkline(&depths), "·▁▆█");
         assert_eq!(sparkline(&[]), "-");
     }
 }

@@ -1,4 +1,4 @@
-//! Whether causes still fail: their marks, and the warning before a replay.
+//! When causes were seen: their times and marks, and the warning before a replay.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +6,12 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 use redrive_replay::cause::Cause;
 use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::cause::row::SeenPeriod;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::words::BrokerWords;
 
-use super::parts::{counted, number};
+use super::parts::{ago, counted, number};
+use super::suggested_pace::SuggestedPace;
 use crate::api::Selection;
 use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
@@ -18,26 +20,31 @@ use crate::console::state::Console;
 /// The maximum number of causes that a warning names.
 const MAX_NAMES: usize = 3;
 
-pub(super) fn mark(activity: CauseActivity, now: Timestamp) -> Markup {
-    let class = match activity {
-        CauseActivity::New => "bad new",
-        CauseActivity::StillFailing => "bad",
-        CauseActivity::Ended { .. } => "plain",
-        CauseActivity::Unknown => "plain unknown",
-    };
-    let hint = matches!(activity, CauseActivity::Unknown)
-        .then_some("The last read does not show whether this cause still fails");
-    html! { span class={ "activity " (class) } title=[hint] { (activity.describe(now)) } }
+/// Why retrying messages have a row of their own.
+pub(super) const RETRYING: &str = "The cause is not known yet.";
+
+pub(super) fn new_mark(activity: CauseActivity) -> Markup {
+    html! { @if activity == CauseActivity::New { " " span.activity.bad { "new" } } }
 }
 
-/// The messages of a replay, by the activity of their causes.
+pub(super) fn first_seen(period: SeenPeriod) -> Markup {
+    seen(period.first_seen, period)
+}
+
+/// A recent failure is red.
+pub(super) fn last_seen(period: SeenPeriod, activity: CauseActivity) -> Markup {
+    html! { span.recent[activity.is_failing()] { (seen(period.last_seen, period)) } }
+}
+
+fn seen(time: Option<Timestamp>, period: SeenPeriod) -> Markup {
+    html! { @if period.has_send_times { "sent " } (ago(time.map(|time| time.as_second().unsigned_abs()))) }
+}
+
+/// The messages of a replay whose causes have failed recently.
 #[derive(Default)]
 pub(super) struct SelectedActivity<'a> {
-    pub(super) failing: usize,
+    failing: usize,
     failing_names: BTreeSet<&'a str>,
-    unknown: usize,
-    pub(super) ended_ids: Vec<&'a str>,
-    is_read: bool,
 }
 
 impl<'a> SelectedActivity<'a> {
@@ -49,15 +56,11 @@ impl<'a> SelectedActivity<'a> {
         let Some(index) = &progress.index else { return Self::default() };
         let mut counts = BTreeMap::<&str, usize>::new();
         rows.for_each(|row| *counts.entry(&row.cause).or_default() += 1);
-        let mut selected = Self { is_read: true, ..Self::default() };
+        let mut selected = Self::default();
         for (id, count) in counts {
-            match progress.activity(&[id], now) {
-                CauseActivity::New | CauseActivity::StillFailing => {
-                    selected.failing += count;
-                    selected.failing_names.extend(index.cause(id).map(Cause::summary));
-                }
-                CauseActivity::Ended { .. } => selected.ended_ids.push(id),
-                CauseActivity::Unknown => selected.unknown += count,
+            if progress.activity(&[id], now).is_failing() {
+                selected.failing += count;
+                selected.failing_names.extend(index.cause(id).map(Cause::summary));
             }
         }
         selected
@@ -71,24 +74,36 @@ impl<'a> SelectedActivity<'a> {
                 b { "Failed recently: " (names.join(", ")) @if others > 0 { " and " (number(others)) " more" } ". " }
                 (counted(self.failing, words.message)) " may fail again in a replay, unless the cause is fixed."
             } }
-            @if self.unknown > 0 { p.muted { "For " (counted(self.unknown, words.message)) " it is unknown whether the cause still fails." } }
-            @if !self.is_read { p.muted { "Without a read of the " (words.queue) " it is unknown whether a cause still fails." } }
         }
     }
 }
 
-/// The warning in the form of a replay. Without fingerprints it counts all messages of the selected causes.
-pub(super) fn form_warning(console: &Console, source: &QueueSource, select: &Selection) -> Markup {
-    let words = source.capabilities().words;
-    let Some(scan) = console.scans.last(source) else { return SelectedActivity::default().warning(words) };
-    let progress = scan.progress();
-    let fingerprints: BTreeSet<Fingerprint> =
-        select.fingerprints.iter().flat_map(|text| text.parse()).collect();
-    let causes = select.causes.join(",");
-    let rows = progress.index.iter().flat_map(|index| &index.rows).filter(|row| {
-        (fingerprints.is_empty() || fingerprints.contains(&row.fingerprint))
-            && (causes.is_empty() || row.has_cause(&causes))
-    });
-    let limit = if fingerprints.is_empty() { usize::MAX } else { select.fingerprints.len() };
-    SelectedActivity::new(&progress, rows.take(limit), Timestamp::now()).warning(words)
+/// What the last read shows of the messages of a form.
+pub(super) struct FormMessages {
+    pub(super) warning: Markup,
+    pub(super) pace: SuggestedPace,
+}
+
+impl FormMessages {
+    /// Without fingerprints it covers all messages of the selected causes.
+    pub(super) fn find(console: &Console, source: &QueueSource, select: &Selection) -> Self {
+        let Some(scan) = console.scans.last(source) else {
+            return Self { warning: html! {}, pace: SuggestedPace::Steady };
+        };
+        let progress = scan.progress();
+        let fingerprints: BTreeSet<Fingerprint> =
+            select.fingerprints.iter().flat_map(|text| text.parse()).collect();
+        let causes = select.causes.join(",");
+        let rows = progress.index.iter().flat_map(|index| &index.rows).filter(|row| {
+            (fingerprints.is_empty() || fingerprints.contains(&row.fingerprint))
+                && (causes.is_empty() || row.has_cause(&causes))
+        });
+        let limit = if fingerprints.is_empty() { usize::MAX } else { select.fingerprints.len() };
+        let rows = Vec::from_iter(rows.take(limit));
+        let activity = SelectedActivity::new(&progress, rows.iter().copied(), Timestamp::now());
+        Self {
+            warning: activity.warning(source.capabilities().words),
+            pace: SuggestedPace::of(source, &progress, &rows),
+        }
+    }
 }

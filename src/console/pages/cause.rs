@@ -3,23 +3,24 @@
 use axum::extract::{Path, Query, State};
 use maud::{Markup, html};
 use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::cause::row::{describe_percent, percent};
 use redrive_replay::cause::{Cause, cause_of_id};
 use redrive_replay::inspection::body_traits::TraitCount;
 use redrive_replay::words::{BrokerWords, capitalized};
 
-use super::activity::mark;
+use super::activity::{first_seen, last_seen, new_mark};
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::charts::ChartPeriod;
 use super::layout::PageLayout;
 use super::lists::{self, cause_path, pattern};
 use super::message_list::{self, message_path};
 use super::notes::ShownNotes;
-use super::parts::{ago, counted, date, facts, figure, now, number};
+use super::parts::{counted, date, facts, figure, now, number};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, header_values, message, stack_trace};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
-use crate::console::index::{MessageIndex, MessageRow};
+use crate::console::index::{MessageIndex, MessageRow, seen_period};
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
@@ -55,7 +56,7 @@ pub(in crate::console) async fn show(
     let content = html! {
         div #cause .stack data-live {
             div {
-                div.heading { div.title { h1 { (title) } @if !rows.is_empty() { (mark(activity, search.now)) } } (search.state(&progress)) }
+                div.heading { div.title { h1 { (title) } @if !rows.is_empty() { (new_mark(activity)) } } (search.state(&progress)) }
                 p.error.lead { (pattern(&text)) }
             }
             @if let Some(index) = index { (restriction(&search, index, rows.len())) }
@@ -136,12 +137,13 @@ fn failures(
     words: BrokerWords,
 ) -> Markup {
     let times = || rows.iter().filter_map(|(_, row)| row.time);
+    let seen = seen_period(rows.iter().map(|(_, row)| *row));
     html! {
         div.figures {
             (figure(&capitalized(words.messages), number(rows.len())))
-            (figure(&format!("Share of the {}", words.queue), format!("{} %", rows.len() * 100 / index.rows.len())))
-            (figure("Earliest failure", ago(times().min())))
-            (figure("Last failure seen", ago(times().max())))
+            (figure(&format!("Share of the {}", words.queue), describe_percent(percent(rows.len() as u64, index.rows.len() as u64))))
+            (figure("First seen", first_seen(seen)))
+            (figure("Last seen", last_seen(seen, activity)))
         }
         @if let Some(period) = ChartPeriod::new(times(), read_until, now()) {
             section.card.large.failing[activity.is_failing()] {

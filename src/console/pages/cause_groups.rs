@@ -4,11 +4,12 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use redrive_replay::cause::row::SeenPeriod;
 use redrive_replay::cause::{Cause, CauseVariant, cause_of_id, group_similar};
 
 use crate::brokers::interface::Capabilities;
 use crate::console::error::PageError;
-use crate::console::index::{MessageIndex, MessageRow};
+use crate::console::index::{MessageIndex, MessageRow, seen_period};
 
 /// The messages of a variant, a cause, or similar causes.
 pub(super) struct MessageGroup<'a> {
@@ -73,6 +74,10 @@ impl<'a> MessageGroup<'a> {
         self.rows.iter().filter_map(|row| row.time)
     }
 
+    pub(super) fn period(&self) -> SeenPeriod {
+        seen_period(self.rows.iter().copied())
+    }
+
     pub(super) fn name(&self) -> &str {
         self.cause.summary()
     }
@@ -111,7 +116,7 @@ impl CauseOrder {
     pub(super) const ALL: [(Self, &str, &str); 4] = [
         (Self::Largest, "", "Largest"),
         (Self::Newest, "new", "Newest cause"),
-        (Self::LastFailure, "last", "Last failure"),
+        (Self::LastFailure, "last", "Last seen"),
         (Self::Name, "name", "Name"),
     ];
 
@@ -131,7 +136,7 @@ impl CauseOrder {
         groups.sort_by_key(|group| Reverse(group.rows.len()));
         match self {
             Self::Largest => {}
-            Self::Newest => groups.sort_by_cached_key(|group| Reverse(group.times().min())),
+            Self::Newest => groups.sort_by_cached_key(|group| Reverse(group.period().first_seen)),
             Self::LastFailure => groups.sort_by_cached_key(|group| Reverse(group.times().max())),
             Self::Name => groups.sort_by_cached_key(|group| {
                 (group.name().to_lowercase(), group.description(index, capabilities))

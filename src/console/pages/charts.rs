@@ -81,21 +81,19 @@ impl ChartPeriod {
     }
 }
 
-/// The depths of a queue, oldest first. The scale spans their range, so that the growth of a large queue shows.
+/// The depths of a queue, oldest first. The scale begins at zero.
 pub(super) fn depth_trend(depths: &[Option<u64>]) -> Markup {
     let Some(most) = depths.iter().flatten().copied().max().filter(|most| *most > 0) else { return html! {} };
-    let least = depths.iter().flatten().copied().min().unwrap_or_default();
     let step = (WIDTH / depths.len() as u64).max(3);
     let shapes = html! { @for (depth, position) in depths.iter().zip(0_u64..) { @match depth {
         None => { (unread_area(position * step, step)) }
         Some(0) => {}
         Some(depth) => {
-            @let height = 6 + (depth - least) * (HEIGHT - 6) / (most - least).max(1);
+            @let height = (depth * HEIGHT / most).max(2);
             rect x=(position * step + 1) y=(HEIGHT - height) width=(step - 2) height=(height) {}
         }
     } } };
-    let scale = if least == most { number(most) } else { format!("{} to {}", number(least), number(most)) };
-    frame("Dead letters in the last 10 minutes", &scale, &shapes)
+    frame("Dead letters in the last 10 minutes", &format!("0 to {}", number(most)), &shapes)
 }
 
 fn unread_area(start: u64, width: u64) -> Markup {
@@ -135,6 +133,7 @@ mod tests {
         assert!(old.contains("2 in 30 s") && old.contains(r#"class="unread" x="80" width="80""#), "{old}");
         assert!(!chart(&[9_000], 10_000).contains("unread"));
         let trend = depth_trend(&[None, Some(0), Some(1_200)]).0;
+        assert!(depth_trend(&[Some(600), Some(1_200)]).0.contains(r#"height="20""#));
         assert!(trend.contains("0 to 1,200") && trend.matches("unread").count() == 1, "{trend}");
     }
 }

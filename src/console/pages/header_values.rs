@@ -20,7 +20,7 @@ pub(super) fn section(search: &QueueSearch, index: &MessageIndex, rows: &[(usize
         let pairs = row.headers.iter().filter_map(|header| header.split_once('='));
         let headers: Vec<_> =
             pairs.map(|(name, value)| (name.to_owned(), HeaderValue::from(value))).collect();
-        statistics.add("", row.time, headers.iter().map(|(name, value)| (name, value)));
+        statistics.add("", row.first_time, headers.iter().map(|(name, value)| (name, value)));
     }
     let (open, folded): (Vec<_>, Vec<_>) =
         statistics.spread("").into_iter().partition(|spread| spread.values.len() <= MAX_OPEN_VALUES);

@@ -1,11 +1,11 @@
 //! The tables of causes, variants and body traits.
 
 use maud::{Markup, html};
-use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::cause::row::{describe_percent, percent};
 use redrive_replay::message::truncate;
 use redrive_replay::words::capitalized;
 
-use super::activity::mark;
+use super::activity::{RETRYING, first_seen, last_seen, new_mark};
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::charts::ChartPeriod;
 use super::notes::ShownNotes;
@@ -44,6 +44,11 @@ fn replay_button(search: &QueueSearch, filter: &MessageFilter, progress: &ScanPr
     link_button("small", "Replay…", search.may_replay.and(search.action("/replay", filter, progress)))
 }
 
+/// The row above the causes of a pipeline's or a queue's page.
+pub(super) fn retrying(count: u64) -> Markup {
+    html! { @if count > 0 { p.notice.bad #retrying { b { (number(count)) " retrying. " } (RETRYING) } } }
+}
+
 /// One page of causes or variants, for a section with the id `causes`.
 pub(super) fn causes(
     search: &QueueSearch,
@@ -80,23 +85,25 @@ pub(super) fn causes(
         table {
             thead { tr {
                 th.number { (capitalized(capabilities.words.messages)) } th { "Cause" } th.wide { "Failures" @if let Some(period) = period { ", from " (ago(Some(period.start))) } }
-                th.wide { "Earliest" } th.wide { "Last seen" } th.wide { span.hidden { "Actions" } }
+                th.wide { "First seen" } th.wide { "Last seen" } th.wide { span.hidden { "Actions" } }
             } }
             tbody { @for group in &groups[start..end] { tr {
+                @let seen = group.period();
                 @let filter = group_filter(search, group);
                 @let activity = progress.activity(&group.ids, search.now);
                 @let summary = summaries.iter().find(|summary| summary.id == filter.cause);
-                td.number { b { (number(group.rows.len())) } small { (group.rows.len() * 100 / total) " %" } }
+                td.number { b { (number(group.rows.len())) } small { (describe_percent(percent(group.rows.len() as u64, total as u64))) } }
                 td.main {
-                    a.row href=(cause_path(search, &filter)) { (group.name()) } " " (mark(activity, search.now))
+                    a.row href=(cause_path(search, &filter)) { (group.name()) } (new_mark(activity))
                     span.error { (pattern(truncate(&group.description(index, capabilities), MAX_ERROR))) }
                     @for shared in summary.iter().flat_map(|summary| &summary.shared_values) { span.tag { (shared.name) " = " (shared.value) } }
                     @if group.ids.len() > 1 { span.tag { (group.ids.len()) " similar causes" } } @else { (subgroups(search, index, group)) }
                     (notes.excerpts(&group.ids))
+                    div.narrow.row-end { small { "Last seen " (last_seen(seen, activity)) } (replay_button(search, &filter, progress)) }
                 }
                 td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || !capabilities.has_leased_reads) { (period.failures(group.times())) } }
-                td.wide { (ago(group.times().min())) }
-                td.wide { (ago(group.times().max())) }
+                td.wide { (first_seen(seen)) }
+                td.wide { (last_seen(seen, activity)) }
                 td.wide { (replay_button(search, &filter, progress)) }
             } } }
         }
@@ -166,7 +173,7 @@ pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount], notes
                 @let filter = MessageFilter { cause: cause.id.clone(), ..search.filter.cleared() };
                 tr {
                     td.number { b { (number(cause.count)) } }
-                    td.main { (cause.summary) " " (mark(CauseActivity::Unknown, search.now)) small { (cause.id) } (notes.excerpts(&[&cause.id])) }
+                    td.main { (cause.summary) small { (cause.id) } (notes.excerpts(&[&cause.id])) }
                     td.wide { (ago(cause.since.as_ref().map(seconds))) }
                     td { (link_button("small", "Replay…", search.may_replay.map(|()| search.address("/replay", &filter)))) (notes.form_button(&cause.id)) }
                 }

@@ -36,6 +36,7 @@ mod rest;
 pub(super) mod restore;
 mod search;
 mod stack_trace;
+mod suggested_pace;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -11,12 +11,14 @@ use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::activity::FormMessages;
 use super::edit::{EditFields, EditReview, MAX_CANDIDATES};
 use super::layout::PageLayout;
 use super::missing_settings::policy_refusal;
 use super::parts::{NO_REQUESTER, ago, command, counted, facts};
 use super::replay_sections::selection;
 use super::search::from_flag;
+use super::suggested_pace::SuggestedPace;
 use super::{ConsoleState, PageResult, later_messages, replay, rest};
 use crate::actions::create::{self, generated_name};
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
@@ -135,7 +137,10 @@ async fn show_new_form(
     let (ShownSelection { select, count, example }, tested) = selected(console, &queue, filter).await?;
     queue.source.access().log_read("form", select.fingerprints.join(",").parse().ok());
     let spec = DlqReplaySpec { to: target(console, filter, "")?, ..DlqReplaySpec::default() };
+    let is_plain_replay = !is_edit && filter.to.is_empty() && filter.after.is_empty();
     let form = ReplayForm {
+        is_adaptive: is_plain_replay
+            && FormMessages::find(console, &queue.source, &select).pace == SuggestedPace::Adaptive,
         name: generated_name(&queue.name, Timestamp::now()),
         select: json!(select).to_string(),
         shown: count,
@@ -174,6 +179,7 @@ async fn render(
         TargetKind::ParkingLot => " --to parking-lot",
         _ => "",
     };
+    let adaptive = if form.is_adaptive { " --adaptive" } else { "" };
     let flags = filter.flags(&select).filter(|_| !is_direct && !is_edit);
     let address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
@@ -183,7 +189,7 @@ async fn render(
         @if let Some(refusal) = policy_refusal(console, queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(&problem)) } }
             @if kind == TargetKind::Discard { (discard_notice(is_direct || keeps_originals, capabilities)) }
-            @if kind == TargetKind::WorkQueue && !is_edit { (super::activity::form_warning(console, &queue.source, &select)) }
+            @if kind == TargetKind::WorkQueue && !is_edit { (FormMessages::find(console, &queue.source, &select).warning) }
             input type="hidden" name="name" value=(form.name);
             input type="hidden" name="select" value=(form.select);
             @if let Some(count) = form.shown { input type="hidden" name="shown" value=(count); }
@@ -203,7 +209,7 @@ async fn render(
             }
             @if let Some(flags) = flags { div {
                 h2.label { "Command with the same filter" }
-                (command(&format!("redrive replay {}{}{}{to}{flags} --rate {} --watch -j JUSTIFICATION", queue.name, console.flags(&queue.scope), from_flag(&filter.from), form.rate)))
+                (command(&format!("redrive replay {}{}{}{to}{flags} --rate {}{adaptive} --watch -j JUSTIFICATION", queue.name, console.flags(&queue.scope), from_flag(&filter.from), form.rate)))
             } }
         } }
     };
@@ -335,7 +341,7 @@ fn fields(
         }
         @if watches_consumers { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
             "Adaptive pace"
-            small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. A cause that still fails stays in the " (words.queue) "." }
+            small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. A cause that still fails stays in the " (words.queue) ". The order of the " (words.messages) " changes." }
         } } }
         @if is_direct && watches_consumers {
             label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {

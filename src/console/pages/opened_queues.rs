@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use jiff::Timestamp;
+use redrive_replay::cause::row::CauseRow;
 
-use crate::actions::overview::{
-    CauseLine, CauseList, DataAge, DeadLetterOverview, MAX_CAUSES, to_line, urgency,
-};
+use crate::actions::overview::{CauseLine, CauseList, DataAge, DeadLetterOverview, MAX_CAUSES, urgency};
 use crate::api::timestamp;
+use crate::console::index::{MessageRow, seen_period};
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
 
@@ -25,10 +25,7 @@ pub(super) async fn follow(console: &Console, overview: &DeadLetterOverview) -> 
             return None;
         }
         let scan = console.scans.follow(&source).await;
-        let mut list = cause_list(&scan.progress(), row.queue.messages, overview.now)?;
-        if row.may_hide_failures() {
-            list.allow_for_hidden_failures();
-        }
+        let list = cause_list(&scan.progress(), row.queue.messages, overview.now)?;
         Some(((vhost.clone(), queue.clone()), list))
     });
     join_all(lists).await.into_iter().flatten().collect()
@@ -37,13 +34,11 @@ pub(super) async fn follow(console: &Console, overview: &DeadLetterOverview) -> 
 fn cause_list(progress: &ScanProgress, depth: Option<i64>, now: Timestamp) -> Option<CauseList> {
     let index = progress.index.as_ref()?;
     let messages = index.rows.len() as u64;
-    let mut counts = BTreeMap::<&str, u64>::new();
-    index.rows.iter().for_each(|row| *counts.entry(&row.cause).or_default() += 1);
-    let mut causes = Vec::from_iter(counts.into_iter().filter_map(|(id, count)| {
-        Some(CauseLine {
-            activity: progress.activity(&[id], now),
-            ..to_line(id, &index.cause(id)?.summary_with_properties(), count, messages)
-        })
+    let mut by_cause = BTreeMap::<&str, Vec<&MessageRow>>::new();
+    index.rows.iter().for_each(|row| by_cause.entry(&row.cause).or_default().push(row));
+    let mut causes = Vec::from_iter(by_cause.into_iter().filter_map(|(id, rows)| {
+        let row = CauseRow::new(id, index.cause(id)?, rows.len() as u64, seen_period(rows.into_iter()));
+        Some(CauseLine::new(row, messages, progress.activity(&[id], now)))
     }));
     causes.sort_by_key(urgency);
     causes.truncate(MAX_CAUSES);

@@ -6,29 +6,38 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
 use redrive_replay::cause::activity::describe_age;
+use redrive_replay::cause::row::describe_percent;
 use redrive_replay::inspection::depth_trend::DepthTrend;
+use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
 use redrive_topology::names::shell_word;
 use redrive_topology::routes::notes::list_names;
 
-use super::activity::mark;
+use super::activity::{RETRYING, first_seen, last_seen, new_mark};
 use super::charts::depth_trend;
+use super::lists::pattern;
 use super::opened_queues::OpenedCauses;
 use super::parts::{badge, command, counted, number, plain_text, readiness};
 use super::recovery;
 use crate::actions::leased_read::mark_count;
-use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow};
+use crate::actions::overview::{
+    CauseLine, CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow,
+};
 use crate::actions::retries::may_hide_failures;
 use crate::console::state::Console;
 
 /// The number of causes in a row, unless more than these still fail.
 const SHOWN_CAUSES: usize = 3;
+/// The longest error text, in characters.
+const MAX_TEXT: usize = 200;
 
 /// A dead-letter queue, with or without a pipeline.
 pub(super) struct ShownDlq<'a> {
     title: Markup,
     path: String,
     is_ready: bool,
+    /// Whether the console has forms. The form itself checks the rights of a user.
+    can_replay: bool,
     messages: Option<i64>,
     is_approximate: bool,
     retrying: u64,
@@ -78,6 +87,7 @@ impl<'a> ShownDlq<'a> {
             },
             path,
             is_ready: pipeline.is_ready(),
+            can_replay: true,
             messages: row.dead_letters,
             is_approximate: row.is_approximate(),
             retrying: row.retrying.unwrap_or(0),
@@ -110,10 +120,11 @@ impl<'a> ShownDlq<'a> {
             },
             path,
             is_ready: true,
+            can_replay: console.own_replays().is_ok(),
             messages: queue.messages,
             is_approximate: row.is_approximate,
-            retrying: 0,
-            has_uncounted_retries: row.has_retries,
+            retrying: row.retrying.unwrap_or(0),
+            has_uncounted_retries: row.has_uncounted_retries(),
             share: None,
             age: row.age,
             trend: &row.trend,
@@ -125,7 +136,7 @@ impl<'a> ShownDlq<'a> {
     pub(super) fn is_failing(&self) -> bool {
         self.trend.growth.is_growing()
             || self.retrying > 0
-            || self.causes.is_some_and(|list| list.causes.iter().any(|cause| cause.activity.is_failing()))
+            || self.causes.is_some_and(CauseList::has_recent_failures)
     }
 
     pub(super) fn may_be_failing(&self) -> bool {
@@ -137,9 +148,8 @@ impl<'a> ShownDlq<'a> {
         html! { li.dlq.failing[self.is_failing()] {
             div.title { (self.title) }
             div.trend { (depth_trend(&self.trend.depths)) }
-            div.rate.number.alarm[self.trend.growth.is_growing() || self.retrying > 0] {
-                @if self.retrying > 0 { div { (number(self.retrying)) " retrying" } }
-                @if self.retrying > 0 && !self.trend.growth.is_growing() { small { "DLQ " (growth) } } @else { (growth) }
+            div.rate.number.alarm[self.trend.growth.is_growing()] {
+                (growth)
                 @if self.has_uncounted_retries { small { "retries not counted" } }
             }
             div.count.number {
@@ -147,7 +157,33 @@ impl<'a> ShownDlq<'a> {
                 @if let Some(share) = &self.share { small { (share) } }
                 small { @if self.age == DataAge::Unknown { "age " } (self.age.describe(now)) }
             }
-            div.causes { @if let Some(list) = self.causes { (causes(list, &self.path, now, words)) } (self.advice) }
+            div.causes {
+                @if self.retrying > 0 || self.causes.is_some() { ul {
+                    @if self.retrying > 0 { li.retrying {
+                        span.number { b { (number(self.retrying)) } }
+                        span { b { "retrying" } span.error { (RETRYING) } }
+                    } }
+                    @for cause in self.causes.into_iter().flat_map(shown_causes) { (self.cause_row(cause)) }
+                } }
+                @if let Some(list) = self.causes { (coverage(list, now, words)) }
+                (self.advice)
+            }
+        } }
+    }
+
+    fn cause_row(&self, CauseLine { row, percent, activity }: &CauseLine) -> Markup {
+        html! { li {
+            span.number { b { (number(row.count)) } small { @if let Some(percent) = percent { (describe_percent(*percent)) } } }
+            span {
+                a href={ (self.path) "/causes/" (row.id) } { (row.summary) } (new_mark(*activity))
+                span.error.preview { @match &row.text {
+                    Some(text) => { (pattern(truncate(text, MAX_TEXT))) }
+                    None => { "cause " (row.id) }
+                } }
+            }
+            span.wide { @if row.period.first_seen.is_some() { small { "First seen" } (first_seen(row.period)) } }
+            span.last-seen { @if row.period.last_seen.is_some() { small { "Last seen" } (last_seen(row.period, *activity)) } }
+            span { @if self.can_replay { a.button.small href={ (self.path) "/replay?cause=" (row.id) } { "Replay…" } } }
         } }
     }
 }
@@ -164,19 +200,15 @@ pub(super) fn section(rows: &[ShownDlq<'_>], now: Timestamp, words: BrokerWords)
     } }
 }
 
-fn causes(list: &CauseList, path: &str, now: Timestamp, words: BrokerWords) -> Markup {
+/// The largest of the other causes follows those that have failed recently.
+fn shown_causes(list: &CauseList) -> &[CauseLine] {
     let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
-    // The largest of the other causes follows those that still fail.
-    let shown = SHOWN_CAUSES.max(failing + 1);
-    let is_ambiguous =
-        |summary: &str| list.causes.iter().filter(|cause| cause.summary == summary).count() > 1;
-    let others = list.messages_beyond(shown);
+    &list.causes[..SHOWN_CAUSES.max(failing + 1).min(list.causes.len())]
+}
+
+fn coverage(list: &CauseList, now: Timestamp, words: BrokerWords) -> Markup {
+    let others = list.messages_beyond(shown_causes(list).len());
     html! {
-        ul { @for cause in list.causes.iter().take(shown) { li {
-            a href={ (path) "/causes/" (cause.id) } { (cause.summary) @if is_ambiguous(&cause.summary) { " " code { (cause.id) } } }
-            span.number { (number(cause.count)) " " small { @if let Some(percent) = cause.percent { (percent) " %" } } }
-            span { (mark(cause.activity, now)) }
-        } } }
         small {
             "Causes of " @if !list.is_complete { "only " } (counted(list.messages, words.message)) ", " (list.age.describe(now))
             @if list.missing > 0 { " · " (number(list.missing)) " more not read" }
@@ -192,7 +224,7 @@ fn expiry(bound: Option<String>) -> Markup {
 }
 
 fn why_not_read(why: Option<&str>) -> Markup {
-    html! { @if let Some(why) = why { small { "Not read now: " (plain_text(why)) "." } } }
+    html! { @if let Some(why) = why { small { "No current causes: " (plain_text(why)) "." } } }
 }
 
 /// Only a pipeline's rules say who may read the messages of a queue.

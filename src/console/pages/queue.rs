@@ -3,6 +3,7 @@
 use axum::extract::{Path, Query, State};
 use axum::http::Uri;
 use axum::response::{IntoResponse, Redirect};
+use jiff::Timestamp;
 use maud::{Markup, html};
 use redrive_replay::words::capitalized;
 use serde::Deserialize;
@@ -10,7 +11,7 @@ use serde::Deserialize;
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::layout::PageLayout;
 use super::notes::ShownNotes;
-use super::parts::{ago, external_link, readiness, seconds};
+use super::parts::{ago, badge, external_link, readiness, seconds};
 use super::search::QueueSearch;
 use super::{
     ConsoleState, PageResult, collection, diagram, header_hints, lists, message_list, overview, recovery,
@@ -40,10 +41,11 @@ pub(in crate::console) async fn show(
     let progress = search.scan.progress();
     let pipeline = queue.source.pipeline();
     let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
+    let is_failing = retrying(&search, &progress) > 0 || has_recent_failures(&progress, search.now);
     let content = html! {
         div #state .stack data-live {
             div {
-                div.title { h1 { (queue.name) } @if let Some(pipeline) = pipeline { (readiness(pipeline)) span.narrow { (recovery::badges(pipeline)) } } }
+                div.title { h1 { (queue.name) } @if let Some(pipeline) = pipeline { @if !(is_failing && pipeline.is_ready()) { (readiness(pipeline)) } span.narrow { (recovery::badges(pipeline)) } } @if is_failing { (badge("bad", "Failing")) } }
                 p.meta {
                     @if !queue.scope.is_empty() { span { @if pipeline.is_some() { "Namespace " } @else { "Vhost " } (queue.scope) } }
                     @if !search.capabilities().has_vhosts { span { (search.capabilities().words.product) } }
@@ -69,6 +71,16 @@ pub(in crate::console) async fn show(
     let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
         .render(&content))
+}
+
+/// Zero for the queues that retries don't lead to, and if the retries can't be counted.
+fn retrying(search: &QueueSearch, progress: &ScanProgress) -> u64 {
+    progress.retries().ok().filter(|_| search.filter.from.is_empty()).unwrap_or(0)
+}
+
+fn has_recent_failures(progress: &ScanProgress, now: Timestamp) -> bool {
+    let mut causes = progress.index.iter().flat_map(|index| index.cause_ids());
+    causes.any(|id| progress.activity(&[id], now).is_failing())
 }
 
 async fn open_replays(search: &QueueSearch) -> Markup {
@@ -99,6 +111,7 @@ fn results(
         section.card #causes data-live {
             div.heading { h2 { "Causes" @if let Some((index, _)) = &rows { " in " (index.queue.name) } } (search.state(progress)) }
             @if let Some(note) = progress.ledger.as_ref().and_then(LedgerState::read_note) { p.muted { (capitalized(&note)) "." } }
+            (lists::retrying(retrying(search, progress)))
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
                 Some((index, Ok(rows))) if !rows.is_empty() => {

@@ -18,6 +18,7 @@ use super::layout::PageRefresh;
 use super::leased_read;
 use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
+use super::suggested_pace::SuggestedPace;
 use crate::actions::leased_read::mark_count;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::retries::unsearched_retries;
@@ -330,21 +331,6 @@ impl QueueSearch {
         }
     }
 
-    /// The main button if some of the shown causes still fail, and others have ended.
-    fn replay_of_ended(&self, progress: &ScanProgress, activity: &SelectedActivity<'_>) -> Option<Markup> {
-        if activity.failing == 0 || activity.ended_ids.is_empty() || !self.filter.cause.is_empty() {
-            return None;
-        }
-        let filter = MessageFilter { cause: activity.ended_ids.join(","), ..self.filter.clone() };
-        let count = filter.selection(progress.index.as_ref(), self.now).ok()?.count?;
-        let label = format!("Replay {} of ended causes…", counted(count, self.capabilities().words.message));
-        Some(link_button(
-            "primary replay",
-            &label,
-            self.action_address(MessageAction::REPLAY, &filter, progress),
-        ))
-    }
-
     /// The buttons for the messages of the filter, with their commands.
     pub(super) fn actions(&self, progress: &ScanProgress) -> Markup {
         let capabilities = self.capabilities();
@@ -363,12 +349,16 @@ impl QueueSearch {
         let export = is_selectable.and(self.action("/export", &self.filter, progress));
         let rows =
             progress.index.iter().flat_map(|index| self.filter.rows(index, self.now).unwrap_or_default());
-        let activity = SelectedActivity::new(progress, rows.map(|(_, row)| row), self.now);
+        let rows = Vec::from_iter(rows.map(|(_, row)| row));
+        let activity = SelectedActivity::new(progress, rows.iter().copied(), self.now);
+        let pace = SuggestedPace::of(&self.queue.source, progress, &rows);
         html! {
-            @if !progress.is_pending() { div.replay-warnings { (activity.warning(words)) } }
+            @if !progress.is_pending() { div.replay-warnings {
+                (activity.warning(words))
+                @if let Some(pace) = pace.describe(words) { p.muted { (pace) } }
+            } }
             div.actions.all-matching {
-                (self.replay_of_ended(progress, &activity).unwrap_or_default())
-                (link_button(if activity.failing > 0 { "replay" } else { "primary replay" }, &label, address(MessageAction::REPLAY)))
+                (link_button("primary replay", &label, address(MessageAction::REPLAY)))
                 @for action in self.offered_actions(progress).skip(1) { (link_button("", &format!("{}…", action.label), address(action))) }
                 @if rules.is_some() { @match export {
                     Ok(address) if capabilities.has_leased_reads => { form method="post" action=(address) { button.button { "Read again and export" } } }
@@ -381,10 +371,11 @@ impl QueueSearch {
             }
             @if let (Some(flags), Some(_)) = (shown.and_then(|shown| self.filter.flags(&shown.select)), self.queue.source.pipeline()) {
                 @let pipeline = &self.queue.name;
+                @let adaptive = if pace == SuggestedPace::Adaptive { " --adaptive" } else { "" };
                 @let from = self.filter.from.as_str();
                 @let export_from = from.split_once(':').map_or_else(|| format!(" --{from}"), |(flag, category)| format!(" --{flag} {}", shell_word(category)));
                 details { summary { "Commands" }
-                    (command(&format!("redrive replay {pipeline}{}{}{flags} --watch -j JUSTIFICATION", self.flags, from_flag(from))))
+                    (command(&format!("redrive replay {pipeline}{}{}{flags}{adaptive} --watch -j JUSTIFICATION", self.flags, from_flag(from))))
                     (command(&format!("redrive export {pipeline}{}{}{flags}", self.flags, if from.is_empty() { "" } else { &export_from })))
                 }
             }

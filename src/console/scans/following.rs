@@ -5,7 +5,7 @@ use redrive_replay::cause::activity::CauseActivity;
 use redrive_replay::inspection::fill_level::FillLevel;
 
 use super::{MAX_KEPT_BYTES, QueueChange, SCAN_LIMIT, ScanProgress};
-use crate::actions::retries::{RetryCount, count_retries, shows_all_failures};
+use crate::actions::retries::{RetryCount, count_retries};
 use crate::brokers::interface::{CoveredScan, QueueState};
 
 /// The pause after a scan that does not fit into memory twice. Its pages have no buttons while it is repeated.
@@ -103,15 +103,11 @@ impl ScanProgress {
                 self.known_until,
             )
         });
-        let activity = evidence.map_or(CauseActivity::Unknown, |evidence| CauseActivity::of(&evidence, now));
-        if activity.has_ended() && !shows_all_failures(self.room, self.retries()) {
-            CauseActivity::Unknown
-        } else {
-            activity
-        }
+        evidence.map_or(CauseActivity::Unknown, |evidence| CauseActivity::of(&evidence, now))
     }
 
-    fn retries(&self) -> RetryCount {
+    /// The messages that have failed, and wait for another attempt.
+    pub(in crate::console) fn retries(&self) -> RetryCount {
         let pipeline = self.index.as_ref().and_then(|index| index.queue.pipeline.as_deref());
         let depths = self.depths.iter().map(|(name, depth)| (name.clone(), depth.unsigned_abs())).collect();
         count_retries(pipeline, &depths, || self.application_retries.count)
@@ -140,15 +136,13 @@ mod tests {
     const READ: Timestamp = Timestamp::constant(1_800_000_000, 0);
 
     #[rstest]
-    #[case::watched(5, 120, false, true)]
-    #[case::full(5, 120, true, false)]
-    #[case::gap(120, 120, false, false)]
-    #[case::old(5, 600, false, false)]
-    fn equal_depth_ends_a_cause_only_in_a_watched_queue_with_room(
+    #[case::watched(5, 120, true)]
+    #[case::gap(120, 120, false)]
+    #[case::old(5, 600, false)]
+    fn equal_depth_confirms_only_a_recent_read_of_a_watched_queue(
         #[case] step: usize,
         #[case] seconds: i64,
-        #[case] is_full: bool,
-        #[case] has_ended: bool,
+        #[case] is_confirmed: bool,
     ) {
         let mut index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
         let mut message = Message::default();
@@ -157,22 +151,18 @@ mod tests {
         );
         index.add(message);
         index.is_complete = true;
-        let cause = index.rows[0].cause.clone();
         let mut progress = ScanProgress {
             index: Some(index),
             result: Some(Ok(())),
             depths: [("q".to_owned(), 1)].into(),
             known_until: READ,
             next_read: Some(READ),
-            room: if is_full { FillLevel::Full } else { FillLevel::Free },
             ..ScanProgress::default()
         };
-        assert_eq!(progress.activity(&[&cause], READ), CauseActivity::Unknown, "retries are not counted yet");
-        progress.application_retries.count = Ok(0);
         let after = |seconds| READ + SignedDuration::from_secs(seconds);
         (0..=seconds).step_by(step).for_each(|second| progress.confirm_unchanged(READ, after(second)));
-        assert_eq!(progress.activity(&[&cause], after(seconds)) != CauseActivity::Unknown, has_ended);
-        assert_eq!(progress.needs_following(after(seconds)), !has_ended && !is_full);
+        assert_eq!(progress.known_until == after(seconds), is_confirmed);
+        assert_eq!(progress.needs_following(after(seconds)), !is_confirmed);
     }
 
     #[rstest]

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use redrive_replay::cause::message_statistics::MessageHistogram;
+use redrive_replay::cause::row::percent;
 use redrive_replay::cause::sketch::TopValues;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::words::BrokerWords;
@@ -111,7 +112,7 @@ pub(super) fn status(
     let causes: Vec<_> =
         histogram.causes.iter().take(MAX_LISTED).map(CauseCount::from).map(with_since).collect();
     let share = |cause: &CauseCount| {
-        let percent = cause.count.unsigned_abs() * 100 / messages.max(1);
+        let percent = percent(cause.count.unsigned_abs(), messages);
         let base = if coverage.is_complete() { "" } else { " of those read" };
         format!("{} ({percent}%{base})", cause.summary)
     };

@@ -139,10 +139,15 @@ async fn scan(
     let CoveredScan { visitor: counter, coverage, .. } =
         count_causes(dlq, bytes, &pipeline.spec.to_queues(checked), pipeline.frameworks(), stop).await?;
     let retention = queue.and_then(|queue| queue.retention);
+    let mut histogram = counter.statistics.histogram();
+    // The alert for a new cause counts from this time. After long retries, the first failure would be too old for it.
+    for cause in &mut histogram.causes {
+        cause.times = counter.statistics.dead_letter_times(std::slice::from_ref(&cause.id));
+    }
     Ok(SurveyResult {
         messages: counter.messages,
         unknown: counter.unknown,
-        histogram: counter.statistics.histogram(),
+        histogram,
         retention,
         coverage,
         framework_hash: counter.frameworks.custom_hash(),

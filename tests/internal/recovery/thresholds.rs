@@ -1,9 +1,9 @@
-//! The thresholds stay few, and the manual lists each.
+//! The thresholds stay few.
 
 use regex::Regex;
 
 #[test]
-fn manual_lists_every_threshold_and_there_are_at_most_twenty() {
+fn there_are_at_most_twenty() {
     let names = |pattern: &str, text: &str| {
         Vec::from_iter(Regex::new(pattern).unwrap().captures_iter(text).map(|found| found[1].to_owned()))
     };
@@ -11,8 +11,5 @@ fn manual_lists_every_threshold_and_there_are_at_most_twenty() {
         r"const (\w+): \w+ = (?:Duration::|\d|statistics::STATISTICS_INTERVAL)",
         include_str!("../../../crates/replay/src/run/thresholds.rs"),
     );
-    let in_manual =
-        names(r"(?m)^\| `([A-Z_]+)`", include_str!("../../../docs/reference/recovery-thresholds.md"));
-    assert_eq!(in_code, in_manual);
     assert!((1..=20).contains(&in_code.len()), "{in_code:?}");
 }

@@ -1,4 +1,6 @@
 //! Whether a cause still produces dead letters, judged by the failure times of its messages.
+//!
+//! Lists use it for their order and colour, and show only the times. `Ended` and `Unknown` appear only in JSON.
 
 use jiff::Timestamp;
 use serde::{Serialize, Serializer};
@@ -15,7 +17,7 @@ const NEW_SECONDS: i64 = 5 * 60;
 /// What one read of a queue has shown of a cause.
 #[derive(Clone, Copy, Debug)]
 pub struct CauseEvidence {
-    /// The first and the last failure, in seconds since 1970.
+    /// When its first and its last dead letter failed, in seconds since 1970.
     pub times: Option<(u64, u64)>,
     pub count: u64,
     /// Whether the read has seen all messages, and each records when it failed. A time of publishing is too early.
@@ -29,9 +31,7 @@ pub enum CauseActivity {
     /// It has begun recently, and still fails.
     New,
     StillFailing,
-    Ended {
-        last: Timestamp,
-    },
+    Ended,
     #[default]
     Unknown,
 }
@@ -56,7 +56,7 @@ impl CauseActivity {
         }
         let is_recent = age(evidence.read) <= MIN_QUIET_SECONDS;
         let was_quiet = age(last) - age(evidence.read) > quiet.max(MIN_ENDED_SECONDS);
-        if evidence.is_complete && is_recent && was_quiet { Self::Ended { last } } else { Self::Unknown }
+        if evidence.is_complete && is_recent && was_quiet { Self::Ended } else { Self::Unknown }
     }
 
     pub fn is_failing(self) -> bool {
@@ -64,21 +64,12 @@ impl CauseActivity {
     }
 
     pub fn has_ended(self) -> bool {
-        matches!(self, Self::Ended { .. })
+        self == Self::Ended
     }
 
     /// What remains known if new failures may not have reached the queue.
     pub fn with_hidden_failures(self) -> Self {
         if self.has_ended() { Self::Unknown } else { self }
-    }
-
-    pub fn describe(self, now: Timestamp) -> String {
-        match self {
-            Self::New => "new".to_owned(),
-            Self::StillFailing => "still failing".to_owned(),
-            Self::Ended { last } => format!("ended {}", describe_age(last, now)),
-            Self::Unknown => "unknown".to_owned(),
-        }
     }
 }
 
@@ -87,7 +78,7 @@ impl Serialize for CauseActivity {
         serializer.serialize_str(match self {
             Self::New => "New",
             Self::StillFailing => "StillFailing",
-            Self::Ended { .. } => "Ended",
+            Self::Ended => "Ended",
             Self::Unknown => "Unknown",
         })
     }
@@ -107,35 +98,36 @@ pub fn describe_age(time: Timestamp, now: Timestamp) -> String {
 mod tests {
     use rstest::rstest;
 
+    use super::CauseActivity::{Ended, New, StillFailing, Unknown};
     use super::*;
 
     const NOW: i64 = 1_800_000_000;
 
     #[rstest]
-    #[case::just_begun([20, 2], 10, 0, true, "new")]
-    #[case::for_an_hour([3_600, 2], 1_800, 0, true, "still failing")]
-    #[case::outage([1_400, 720], 600, 0, true, "ended 12 min ago")]
-    #[case::every_five_minutes([3_240, 240], 11, 0, true, "still failing")]
-    #[case::rare_after_a_burst([900, 170], 304, 0, true, "unknown")]
-    #[case::twice_in_a_week([604_800, 7_200], 2, 0, true, "ended 2 h ago")]
-    #[case::failing_at_an_old_read([3_600, 180], 1_800, 180, true, "unknown")]
-    #[case::too_soon_at_the_read([3_600, 70], 1_800, 50, true, "unknown")]
-    #[case::may_have_resumed([1_400, 720], 600, 180, true, "unknown")]
-    #[case::newest_not_read([1_400, 720], 600, 0, false, "unknown")]
-    #[case::oldest_not_read([20, 2], 10, 0, false, "still failing")]
-    #[case::wrong_clock([0, -3_600], 10, 0, true, "unknown")]
+    #[case::just_begun([20, 2], 10, 0, true, New)]
+    #[case::for_an_hour([3_600, 2], 1_800, 0, true, StillFailing)]
+    #[case::outage([1_400, 720], 600, 0, true, Ended)]
+    #[case::every_five_minutes([3_240, 240], 11, 0, true, StillFailing)]
+    #[case::rare_after_a_burst([900, 170], 304, 0, true, Unknown)]
+    #[case::twice_in_a_week([604_800, 7_200], 2, 0, true, Ended)]
+    #[case::failing_at_an_old_read([3_600, 180], 1_800, 180, true, Unknown)]
+    #[case::too_soon_at_the_read([3_600, 70], 1_800, 50, true, Unknown)]
+    #[case::may_have_resumed([1_400, 720], 600, 180, true, Unknown)]
+    #[case::newest_not_read([1_400, 720], 600, 0, false, Unknown)]
+    #[case::oldest_not_read([20, 2], 10, 0, false, StillFailing)]
+    #[case::wrong_clock([0, -3_600], 10, 0, true, Unknown)]
     fn activity_claims_only_what_the_read_proves(
         #[case] failure_ages: [i64; 2],
         #[case] count: u64,
         #[case] read_age: i64,
         #[case] is_complete: bool,
-        #[case] expected: &str,
+        #[case] expected: CauseActivity,
     ) {
         let now = Timestamp::constant(NOW, 0);
         let times = Some(failure_ages.map(|age| (NOW - age).unsigned_abs()).into());
         let evidence =
             CauseEvidence { times, count, is_complete, read: Timestamp::constant(NOW - read_age, 0) };
-        assert_eq!(CauseActivity::of(&evidence, now).describe(now), expected);
+        assert_eq!(CauseActivity::of(&evidence, now), expected);
         for times in [None, Some((0, u64::MAX))] {
             assert_eq!(CauseActivity::of(&CauseEvidence { times, ..evidence }, now), CauseActivity::Unknown);
         }

@@ -1,5 +1,6 @@
 //! Counts dead letters by cause, reason, error type, origin and age, in bounded memory.
 
+use crate::cause::row::CauseRow;
 use crate::cause::sketch::{TopValues, ValueSketch};
 use crate::cause::{
     Cause, CauseGroup, CauseStatistics, CauseSummary, CauseValues, CauseVariant, VariantSummary,
@@ -78,6 +79,12 @@ impl MessageValues {
         self.cause.time
     }
 
+    /// The time of the first failure, before any retries.
+    #[doc(hidden)]
+    pub fn first_time(&self) -> Option<u64> {
+        self.cause.first_time
+    }
+
     #[doc(hidden)]
     pub fn cause(&self) -> &Cause {
         &self.cause.cause
@@ -141,6 +148,18 @@ impl MessageStatistics {
     #[doc(hidden)]
     pub fn all_causes(&self) -> Vec<CauseSummary> {
         self.causes.largest(usize::MAX, &[]).0
+    }
+
+    /// All counted causes with their error texts, the largest first.
+    #[doc(hidden)]
+    pub fn cause_rows(&self) -> Vec<CauseRow> {
+        self.causes.rows(usize::MAX)
+    }
+
+    /// When the first and the last dead letter of these causes failed for good.
+    #[doc(hidden)]
+    pub fn dead_letter_times(&self, cause_ids: &[String]) -> Option<(u64, u64)> {
+        self.causes.dead_letter_times(cause_ids)
     }
 
     /// Whether every message of these causes records when it failed.

@@ -9,6 +9,7 @@ pub mod header_spread;
 pub mod message_statistics;
 mod pattern;
 mod reason;
+pub mod row;
 mod similar;
 pub mod sketch;
 mod statistics;

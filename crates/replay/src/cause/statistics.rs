@@ -1,10 +1,11 @@
 //! Counts dead letters by cause, in bounded memory.
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use serde::Serialize;
 
+use super::row::CauseRow;
 use super::{Cause, CauseVariant, SimilarCauses, group_similar};
 use crate::cause::sketch::ValueSketch;
 use crate::dead_letter::failure::{FailureContext, publish_time};
@@ -52,7 +53,7 @@ pub struct CauseSummary {
     pub cause: Cause,
     /// Their number; a lower bound if the queue has too many causes to count each.
     pub count: u64,
-    /// The first and the last failure, in seconds since 1970.
+    /// The first failure, before any retries, and the last one, in seconds since 1970.
     pub times: Option<(u64, u64)>,
     /// The minimum and the maximum number of attempts.
     pub attempts: Option<(u64, u64)>,
@@ -94,10 +95,6 @@ pub struct CauseGroup {
 
 impl CauseGroup {
     fn include(&mut self, other: &CauseSummary) {
-        let unite = |range, other: Option<(u64, u64)>| {
-            let (least, most) = other.unzip();
-            widen(widen(range, least), most)
-        };
         self.ids.push(other.id.clone());
         let summary = &mut self.summary;
         summary.count += other.count;
@@ -119,6 +116,8 @@ pub struct CauseValues {
     pub variant: Option<CauseVariant>,
     /// When the message has failed, in seconds since 1970.
     pub time: Option<u64>,
+    /// The same before its retries.
+    pub(super) first_time: Option<u64>,
     /// False if `time` is missing, or is the time of publishing.
     has_failure_time: bool,
     attempts: Option<u64>,
@@ -134,14 +133,15 @@ impl CauseValues {
         let cause = Cause::with_text(message, context, text.as_deref());
         let error_message = text.filter(|_| matches!(cause, Cause::Error { .. }));
         let recorded = context.frameworks.recorded_time(message);
+        let time = recorded.or_else(|| {
+            publish_time(message).filter(|_| !BrokerView::of(&message.properties).was_sent_after_failure())
+        });
         Self {
             id: cause.id(),
             cause,
             variant: None,
-            time: recorded.or_else(|| {
-                publish_time(message)
-                    .filter(|_| !BrokerView::of(&message.properties).was_sent_after_failure())
-            }),
+            time,
+            first_time: recorded.map(|last| context.first_failure(message, last)).or(time),
             has_failure_time: recorded.is_some(),
             attempts: context.attempts(message),
             example: CauseExample { message_id, error_message },
@@ -195,10 +195,16 @@ struct VariantCounts {
 
 impl VariantCounts {
     /// `all` is the number of counted variants of all causes, apart from the first of each.
-    fn add(&mut self, variant: CauseVariant, time: Option<u64>, example: CauseExample, all: &mut usize) {
+    fn add(
+        &mut self,
+        variant: CauseVariant,
+        times: Option<(u64, u64)>,
+        example: CauseExample,
+        all: &mut usize,
+    ) {
         if let Some(known) = self.counted.iter_mut().find(|known| known.id == variant.id) {
             known.count += 1;
-            known.times = widen(known.times, time);
+            known.times = unite(known.times, times);
             return;
         }
         let is_further = !self.counted.is_empty();
@@ -207,19 +213,26 @@ impl VariantCounts {
             *all += usize::from(is_further);
             let label = variant.label();
             let inner_type = variant.inner_type().map(str::to_owned);
-            let times = widen(None, time);
             self.counted.push(VariantSummary { id: variant.id, label, inner_type, count: 1, times, example });
         }
     }
+}
+
+#[derive(Debug)]
+struct CountedCause {
+    summary: CauseSummary,
+    votes: Vec<MajorityVote>,
+    variants: VariantCounts,
+    /// Unlike the times of the summary, these leave out the retries.
+    dead_letter_times: Option<(u64, u64)>,
+    has_failure_times: bool,
 }
 
 /// The largest causes. A rare cause is evicted when the sketch is full.
 #[derive(Debug, Default)]
 pub struct CauseStatistics {
     ids: ValueSketch,
-    causes: HashMap<String, (CauseSummary, Vec<MajorityVote>, VariantCounts)>,
-    /// The causes with a message that does not record when it failed.
-    undated: HashSet<String>,
+    causes: HashMap<String, CountedCause>,
     further_variants: usize,
     total: u64,
 }
@@ -227,44 +240,63 @@ pub struct CauseStatistics {
 impl CauseStatistics {
     /// Counts a message. `attributes` are its values that could set a cause apart, always in the same order.
     pub fn add(&mut self, values: CauseValues, attributes: &[Option<String>]) {
-        let CauseValues { id, cause, variant, time, has_failure_time, attempts, example } = values;
-        if let Some((summary, _, variants)) =
-            self.ids.add(&id).and_then(|evicted| self.causes.remove(&*evicted))
-        {
-            self.further_variants -= variants.counted.len().saturating_sub(1);
-            self.undated.remove(&summary.id);
+        let CauseValues { id, cause, variant, time, first_time, has_failure_time, attempts, example } =
+            values;
+        if let Some(evicted) = self.ids.add(&id).and_then(|evicted| self.causes.remove(&*evicted)) {
+            self.further_variants -= evicted.variants.counted.len().saturating_sub(1);
         }
-        if !has_failure_time && !self.undated.contains(&id) {
-            self.undated.insert(id.clone());
-        }
-        let (summary, votes, variants) = self.causes.entry(id).or_insert_with_key(|id| {
-            let id = id.clone();
-            let example = example.clone();
-            let shared_values = Vec::new();
-            let summary =
-                CauseSummary { id, cause, count: 0, times: None, attempts: None, example, shared_values };
-            (summary, vec![MajorityVote::default(); attributes.len()], VariantCounts::default())
+        let counted = self.causes.entry(id).or_insert_with_key(|id| CountedCause {
+            summary: CauseSummary {
+                id: id.clone(),
+                cause,
+                count: 0,
+                times: None,
+                attempts: None,
+                example: example.clone(),
+                shared_values: Vec::new(),
+            },
+            votes: vec![MajorityVote::default(); attributes.len()],
+            variants: VariantCounts::default(),
+            dead_letter_times: None,
+            has_failure_times: true,
         });
+        let times = first_time.zip(time);
         self.total += 1;
-        summary.count += 1;
-        summary.times = widen(summary.times, time);
-        summary.attempts = widen(summary.attempts, attempts);
-        votes.iter_mut().zip(attributes).for_each(|(vote, value)| vote.add(value.as_deref()));
+        counted.summary.count += 1;
+        counted.summary.times = unite(counted.summary.times, times);
+        counted.summary.attempts = widen(counted.summary.attempts, attempts);
+        counted.dead_letter_times = widen(counted.dead_letter_times, time);
+        counted.has_failure_times &= has_failure_time;
+        counted.votes.iter_mut().zip(attributes).for_each(|(vote, value)| vote.add(value.as_deref()));
         if let Some(variant) = variant {
-            variants.add(variant, time, example, &mut self.further_variants);
+            counted.variants.add(variant, times, example, &mut self.further_variants);
         }
     }
 
     #[doc(hidden)]
     pub fn has_failure_times(&self, cause_id: &str) -> bool {
-        !self.undated.contains(cause_id)
+        self.causes.get(cause_id).is_none_or(|counted| counted.has_failure_times)
+    }
+
+    /// When the first and the last dead letter of these causes failed for good.
+    pub(super) fn dead_letter_times(&self, cause_ids: &[String]) -> Option<(u64, u64)> {
+        let counted = cause_ids.iter().filter_map(|id| self.causes.get(id));
+        counted.map(|counted| counted.dead_letter_times).fold(None, unite)
+    }
+
+    /// The `most` largest causes, with their error texts.
+    #[doc(hidden)]
+    pub fn rows(&self, most: usize) -> Vec<CauseRow> {
+        let summaries = self.largest(most, &[]).0;
+        summaries.iter().map(|one| CauseRow::of_summary(one, self.has_failure_times(&one.id))).collect()
     }
 
     /// The largest variants of a cause; empty unless it has several.
     #[doc(hidden)]
     pub fn variants(&self, cause_id: &str) -> Vec<VariantSummary> {
-        let several = self.causes.get(cause_id).filter(|(.., all)| all.is_full || all.counted.len() > 1);
-        let mut variants: Vec<_> = several.into_iter().flat_map(|(.., all)| &all.counted).collect();
+        let all = self.causes.get(cause_id).map(|counted| &counted.variants);
+        let several = all.filter(|all| all.is_full || all.counted.len() > 1);
+        let mut variants: Vec<_> = several.into_iter().flat_map(|all| &all.counted).collect();
         variants.sort_by_key(|variant| (Reverse(variant.count), &variant.id));
         variants.into_iter().take(MAX_LISTED_VARIANTS).cloned().collect()
     }
@@ -294,23 +326,28 @@ impl CauseStatistics {
     #[must_use]
     pub fn largest(&self, most: usize, attributes: &[(String, ValueSketch)]) -> (Vec<CauseSummary>, bool) {
         let largest = self.ids.top(most);
-        let summaries =
-            largest.values.iter().filter_map(|id| self.causes.get(&id.value)).map(|(summary, votes, _)| {
-                let shared = votes.iter().zip(attributes).filter_map(|(vote, (name, all))| {
-                    let value = vote.value.clone()?;
-                    let elsewhere = all.count(&value)?.saturating_sub(vote.count);
-                    let is_typical = summary.count > 1 && vote.count * 10 >= summary.count * 9;
-                    let is_rare_elsewhere = elsewhere * 2 < self.total - summary.count;
-                    (is_typical && is_rare_elsewhere).then(|| SharedValue {
-                        name: name.clone(),
-                        value,
-                        count: vote.count,
-                    })
-                });
-                CauseSummary { shared_values: shared.collect(), ..summary.clone() }
+        let summaries = largest.values.iter().filter_map(|id| self.causes.get(&id.value)).map(|counted| {
+            let CountedCause { summary, votes, .. } = counted;
+            let shared = votes.iter().zip(attributes).filter_map(|(vote, (name, all))| {
+                let value = vote.value.clone()?;
+                let elsewhere = all.count(&value)?.saturating_sub(vote.count);
+                let is_typical = summary.count > 1 && vote.count * 10 >= summary.count * 9;
+                let is_rare_elsewhere = elsewhere * 2 < self.total - summary.count;
+                (is_typical && is_rare_elsewhere).then(|| SharedValue {
+                    name: name.clone(),
+                    value,
+                    count: vote.count,
+                })
             });
+            CauseSummary { shared_values: shared.collect(), ..summary.clone() }
+        });
         (summaries.collect(), largest.lower_bounds)
     }
+}
+
+fn unite(range: Option<(u64, u64)>, other: Option<(u64, u64)>) -> Option<(u64, u64)> {
+    let (least, most) = other.unzip();
+    widen(widen(range, least), most)
 }
 
 fn widen(range: Option<(u64, u64)>, value: Option<u64>) -> Option<(u64, u64)> {

@@ -182,6 +182,24 @@ impl<'a> FailureContext<'a> {
             })
     }
 
+    /// When a message that has failed for good at `last` failed first, before its retries.
+    ///
+    /// Consumers copy `x-death` to follow-up messages, and an expiry can be a delay before the first attempt. So only
+    /// failures in its own queue count, and expiries in the pipeline's retry queues.
+    pub fn first_failure(self, message: &Message, last: u64) -> u64 {
+        if death::first_time(message).is_none_or(|first| first >= last) {
+            return last;
+        }
+        let own_queue = self.return_queue(message);
+        let is_own_failure = |death: &Death| match death.queue.as_deref() {
+            Some(queue) if is_expiry(death) => self.queues.is_retry_queue(queue),
+            Some(queue) => Some(queue) == own_queue.as_deref() || self.queues.is_work_queue(queue),
+            None => false,
+        };
+        let entries = death::deaths(message).entries;
+        entries.into_iter().filter(is_own_failure).filter_map(|death| death.time).fold(last, u64::min)
+    }
+
     /// How often consumers have attempted a message, if the broker or a library has counted that.
     pub fn attempts(self, message: &Message) -> Option<u64> {
         let view = BrokerView::of(&message.properties);

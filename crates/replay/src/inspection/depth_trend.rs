@@ -15,6 +15,12 @@ const TREND_POINTS: i32 = 20;
 /// The time between two points of a trend. After a longer gap between counts, a series begins again.
 const TREND_STEP: SignedDuration = SignedDuration::from_secs(30);
 
+/// The ages at which a trend needs samples, the oldest first. The growth needs finer steps than the points.
+pub fn trend_ages() -> impl Iterator<Item = SignedDuration> {
+    let points = (3..=TREND_POINTS).rev().map(|steps| TREND_STEP * steps);
+    points.chain((1..=14).rev().map(|steps| SignedDuration::from_secs(5) * steps))
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DepthSample {
     pub time: Timestamp,

@@ -106,6 +106,11 @@ pub fn last_time(message: &Message) -> Option<u64> {
     tables(message.properties.header(DEATHS)).filter_map(time).max()
 }
 
+/// The earliest time of all deaths.
+pub(crate) fn first_time(message: &Message) -> Option<u64> {
+    tables(message.properties.header(DEATHS)).filter_map(time).min()
+}
+
 /// Whether a message was certainly dead-lettered after a time in milliseconds. The broker rounds down to seconds.
 #[must_use]
 pub fn is_after(message: &Message, millis: u64) -> bool {

@@ -32,6 +32,8 @@ pub(crate) enum OffsetAt {
     /// The end for a reader of committed records: the start of the oldest open transaction, if there is one.
     LastStable,
     HighWatermark,
+    /// The first record with this timestamp or a later one, in milliseconds since 1970. The offset is -1 without one.
+    Time(i64),
 }
 
 impl KafkaClient {
@@ -97,6 +99,7 @@ impl KafkaClient {
         let spec = match at {
             OffsetAt::Earliest => OffsetSpec::Earliest,
             OffsetAt::LastStable | OffsetAt::HighWatermark => OffsetSpec::Latest,
+            OffsetAt::Time(millis) => OffsetSpec::Timestamp(millis),
         };
         let specs: Vec<_> = (0..topic.partitions)
             .map(|partition| (TopicPartition::new(&topic.name, partition), spec))

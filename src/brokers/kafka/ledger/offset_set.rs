@@ -78,6 +78,15 @@ impl OffsetSet {
         self
     }
 
+    pub(crate) fn last_of_partitions(&self) -> Self {
+        Self(
+            self.0
+                .iter()
+                .map(|(partition, offsets)| (*partition, offsets.max().into_iter().collect()))
+                .collect(),
+        )
+    }
+
     /// Removes the offsets below the ranges that a topic still has.
     pub(super) fn remove_expired(&mut self, ranges: &BTreeMap<i32, Range<i64>>) {
         for (partition, offsets) in &mut self.0 {

@@ -52,7 +52,7 @@ pub async fn acquire(
     match timeout(REQUEST_TIMEOUT, take(connection, queue)).await {
         Ok(Ok(true)) => Ok(()),
         Ok(Ok(false)) => Err(BrokerError::InUse {
-            action: format!("read the queue {queue:?}: another replay, plan or inspection reads it"),
+            action: format!("read the queue {queue:?} during another replay, plan or inspection"),
         }),
         Ok(Err(error)) => Err(amqp::classify_error(endpoint, vhost, &format!("lock queue {queue:?}"), error)),
         Err(_) => Err(amqp::late(endpoint)),

@@ -4,13 +4,13 @@ use std::fmt::Display;
 
 use console::measure_text_width;
 use jiff::Timestamp;
-use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::cause::activity::describe_age;
 use redrive_replay::cause::header_spread::{HeaderSpread, HeaderValueCount};
+use redrive_replay::cause::row::{SeenPeriod, describe_percent, percent};
 use redrive_topology::names::shell_word;
 
 use super::{count, fit};
 use crate::actions::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};
-use crate::brokers::interface::Capabilities;
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
 
 /// The maximum number of cause rows, and of items in each list under a cause.
@@ -23,6 +23,7 @@ const MAX_SHORT_ITEMS: usize = 4;
 /// The blocks of lines under a cause, in the order in which they are kept if the screen is too small.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum BlockPriority {
+    Period,
     Faults,
     Context,
     Rest,
@@ -40,7 +41,7 @@ pub(super) fn describe(report: &InspectReport, max_lines: Option<usize>) -> Stri
     let gap = if is_short { "" } else { "\n" };
     let mut out = format!("\nCauses{}\n", if report.causes_at_least { " (at least)" } else { "" });
     for (row, blocks) in rows.iter().zip(blocks) {
-        out.extend([gap, &fit(&heading(row, report.capabilities), is_short), "\n"]);
+        out.extend([gap, &fit(&heading(row, report), is_short), "\n"]);
         out.extend(blocks.iter().flat_map(|(_, lines)| lines).map(|line| fit(line, is_short) + "\n"));
     }
     if rest > 0 {
@@ -60,9 +61,10 @@ fn remove_overflow(rows: &mut [Vec<(BlockPriority, Vec<String>)>], mut room: usi
     }
 }
 
-fn heading(cause: &CauseReport, capabilities: Capabilities) -> String {
+fn heading(cause: &CauseReport, report: &InspectReport) -> String {
+    let capabilities = report.capabilities;
     let name = if cause.ids.len() > 1 { format!("{} causes", cause.ids.len()) } else { cause.id.clone() };
-    let share = if cause.share < 0.005 { "<1".to_owned() } else { format!("{:.0}", cause.share * 100.0) };
+    let share = describe_percent(percent(cause.count, report.counted()));
     let variants = if cause.variants.is_empty() { "" } else { " in variants" };
     let title = match &cause.pattern {
         // The dead letter of a function has only a text.
@@ -78,21 +80,20 @@ fn heading(cause: &CauseReport, capabilities: Capabilities) -> String {
     let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
     let source = cause.source_queue.as_ref().map(|queue| format!(", from {queue}"));
     let details: String = [key, source, message_type].into_iter().flatten().collect();
-    format!("  {name:<10}  {} ({share}%){variants}  {title}{details}", count(cause.count))
+    format!("  {name:<10}  {} ({share}){variants}  {title}{details}", count(cause.count))
 }
 
-/// The period of the failures, and whether it has ended.
-fn failure_period(cause: &CauseReport, now: Timestamp) -> Option<String> {
-    let (first, last) = cause.period();
-    let period = range(first, last)?;
-    Some(match cause.activity {
-        CauseActivity::Unknown => format!("{period}, unknown whether it has ended"),
-        activity => format!("{period}, {}", activity.describe(now)),
+fn period_line(period: SeenPeriod, now: Timestamp) -> Option<String> {
+    let (first, last) = period.first_seen.zip(period.last_seen)?;
+    let describe = |time: Timestamp| format!("{} {} ({time})", period.verb(), describe_age(time, now));
+    Some(match first == last {
+        true => format!("      last {}", describe(last)),
+        false => format!("      first {}, last {}", describe(first), describe(last)),
     })
 }
 
 fn blocks(cause: &CauseReport, is_short: bool, now: Timestamp) -> Vec<(BlockPriority, Vec<String>)> {
-    use BlockPriority::{Context, Faults, Rest};
+    use BlockPriority::{Context, Faults, Period, Rest};
     let max_items = if is_short { MAX_SHORT_ITEMS } else { MAX_ITEMS };
     let example = [&cause.example.message_id, &cause.example.error_message];
     let example: Vec<&str> = example.into_iter().flatten().map(String::as_str).collect();
@@ -100,15 +101,9 @@ fn blocks(cause: &CauseReport, is_short: bool, now: Timestamp) -> Vec<(BlockPrio
         .map(|shared| format!("{} = {} ({} of them)", shared.name, shared.value, count(shared.count)));
     let trace = cause.trace_url.as_deref().map(|link| whole_or_hint(link, is_short));
     let mut blocks = vec![
+        (Period, Vec::from_iter(period_line(cause.period, now))),
         (Faults, labelled("variants", variant_lines(cause, max_items, is_short))),
         (Faults, labelled("bodies", trait_lines(&cause.traits, max_items, is_short))),
-        (
-            Context,
-            labelled(
-                if cause.source_queue.is_some() { "sent" } else { "failed" },
-                failure_period(cause, now),
-            ),
-        ),
         (Rest, labelled("attempts", range(cause.min_attempts, cause.max_attempts))),
         (Rest, labelled("example", (!example.is_empty()).then(|| example.join(": ")))),
         (Rest, labelled("typical", typical)),

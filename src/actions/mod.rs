@@ -5,6 +5,7 @@
 
 pub(crate) mod approve;
 pub(crate) mod audit;
+pub(crate) mod cause_rows;
 pub(crate) mod cluster;
 pub(crate) mod collection;
 pub(crate) mod control;

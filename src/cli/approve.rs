@@ -1,15 +1,21 @@
 //! `redrive approve`: shows the plan of another user's replay and approves it.
 
+use redrive_replay::cause::row::CauseRow;
+use tokio_util::sync::CancellationToken;
+
 use super::cluster::Cluster;
 use super::confirm::ask;
 use super::output::OutputFormat;
 use super::replay::edit::print_examples;
-use super::replay::follow::{Until, follow};
+use super::replay::follow::{Screen, Until};
 use super::replay::listing::print_listing;
 use super::replay::{Ending, failed, text};
+use super::signals::stop_on_signals;
 use super::{CommandError, print};
 use crate::actions::approve::{self, PendingApproval};
-use crate::api::ReplayOperation;
+use crate::actions::cause_rows::read_pipeline_causes;
+use crate::actions::cluster::Connected;
+use crate::api::{DlqReplaySpec, ReplayOperation};
 use crate::brokers::interface::Capabilities;
 
 const AFTER_HELP: &str = "\
@@ -86,8 +92,13 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     let capabilities = super::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
     let me = &approver.name;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
-    print(&format!("{}\n", text::plan(replay, plan, capabilities)));
+    let causes = read_causes(arguments, &cluster, &replay.spec).await?;
+    print(&format!("{}\n", text::plan_with_causes(replay, plan, &causes, capabilities)));
     let stop = print_examples(&cluster, replay).await?;
+    if !arguments.yes {
+        // The read of the causes has replaced the default effect of Ctrl-C.
+        stop_on_signals(stop.clone())?;
+    }
     print_listing(&cluster, replay, Some(most), &stop, capabilities.words).await?;
     let (question, consequence) = wording(&pending, most, capabilities);
     let answer = stop.run_until_cancelled(ask(format!("As {me}, approve {question}?")));
@@ -96,13 +107,28 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     }
     let approved = approve::approve(&cluster, &pending, most, arguments.comment.as_deref()).await?;
     print(&format!("approved by {me}: {consequence}\n"));
-    match arguments.watch {
-        true => stop
-            .run_until_cancelled(follow(&cluster, &approved, Until::Ended, OutputFormat::Text, capabilities))
-            .await
-            .ok_or(ApproveError::Interrupted)?,
-        false => Ok(Ending::Good),
+    if !arguments.watch {
+        return Ok(Ending::Good);
     }
+    let mut screen = Screen::new(&approved, OutputFormat::Text, capabilities);
+    let watched = stop.run_until_cancelled(screen.watch(&cluster, &approved, Until::Ended)).await;
+    let (last, ending) = watched.ok_or(ApproveError::Interrupted)??;
+    screen.finish(&cluster, &last).await.map(|()| ending)
+}
+
+/// The error texts, for an approver who reads the plan before the answer.
+async fn read_causes(
+    arguments: &ApproveArguments,
+    cluster: &Connected,
+    spec: &DlqReplaySpec,
+) -> Result<Vec<CauseRow>, CommandError> {
+    if arguments.yes {
+        return Ok(Vec::new());
+    }
+    let stop = CancellationToken::new();
+    stop_on_signals(stop.clone())?;
+    let causes = Box::pin(read_pipeline_causes(cluster, spec, None, &stop)).await;
+    if stop.is_cancelled() { Err(ApproveError::Declined.into()) } else { Ok(causes) }
 }
 
 /// The phrases for the confirmation prompt and for the effect of the approval.

@@ -2,15 +2,36 @@
 
 use jiff::Timestamp;
 use redrive_replay::cause::row::CauseRow;
+use redrive_replay::words::BrokerWords;
 
 use super::escape::clean;
 use super::replay::text::number;
+use super::table::table;
 
 /// `redrive inspect --details` shows longer errors whole.
 const ERROR_COLUMNS: usize = 60;
 
 /// Why retrying messages have a row of their own.
 pub(super) const RETRYING: &str = "cause not known yet";
+
+/// `below` returns the lines under the row of a cause.
+pub(super) fn cause_table(
+    rows: &[CauseRow],
+    below: impl Fn(&CauseRow) -> Vec<String>,
+    now: Timestamp,
+    words: BrokerWords,
+) -> String {
+    let head =
+        ["CAUSE", &words.messages.to_uppercase(), "FIRST SEEN", "LAST SEEN", "ERROR"].map(str::to_owned);
+    let cells = Vec::from_iter([head].into_iter().chain(rows.iter().map(|row| cause_cells(row, now))));
+    let details = [Vec::new()].into_iter().chain(rows.iter().map(below));
+    let mut out = String::new();
+    for (line, details) in table(&cells, 1..2).lines().zip(details) {
+        out.extend([line, "\n"]);
+        out.extend(details.iter().map(|detail| format!("  {detail}\n")));
+    }
+    out
+}
 
 /// The id, the count, first seen, last seen, and the error.
 pub(super) fn cause_cells(row: &CauseRow, now: Timestamp) -> [String; 5] {

@@ -14,6 +14,7 @@ mod manifest;
 mod search;
 pub(super) mod selection;
 mod settings;
+mod short_text;
 pub(super) mod text;
 
 use std::io::{IsTerminal as _, stdin, stdout};
@@ -30,12 +31,13 @@ use self::edit::EditArguments;
 use self::flags::{QueueOrExchange, moment};
 use self::follow::{Screen, Until};
 use self::selection::SelectionArguments;
+use self::short_text::TextLength;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::output::OutputFormat;
 use super::{CommandError, CommandOutcome, fail, print, print_problem};
 use crate::actions;
-use crate::api::{DlqReplay, DlqReplaySpec, Duration, InvalidRun, ReplayPlan};
+use crate::api::{DlqReplay, DlqReplaySpec, Duration, InvalidRun};
 use crate::brokers::interface::Capabilities;
 
 const AFTER_HELP: &str = "\
@@ -157,10 +159,10 @@ pub(super) struct ReplayArguments {
     #[arg(long, help_heading = "Source and target")]
     allow_incompatible: bool,
 
-    /// Move messages even if the target can lose them through this exit. Can be repeated.
+    /// Move messages even if the target can lose them in this way. Can be repeated.
     #[arg(
         long,
-        value_name = "EXIT",
+        value_name = "RISK",
         value_delimiter = ',',
         ignore_case = true,
         help_heading = "Source and target"
@@ -296,13 +298,17 @@ pub(super) struct ReplayArguments {
 }
 
 impl ReplayArguments {
-    fn describe_plan(&self) -> fn(&DlqReplay, &ReplayPlan, Capabilities) -> String {
-        if self.details || !stdout().is_terminal() { text::plan } else { text::short_plan }
+    fn text_length(&self) -> TextLength {
+        match (self.details, stdout().is_terminal()) {
+            (false, true) => TextLength::Brief,
+            (false, false) if self.is_direct() => TextLength::Short,
+            _ => TextLength::Whole,
+        }
     }
 
     fn screen(&self, replay: &DlqReplay, capabilities: Capabilities) -> Screen {
         let mut screen = Screen::new(replay, self.output, capabilities);
-        screen.describe_plan = self.describe_plan();
+        screen.text.length = self.text_length();
         screen
     }
 

@@ -69,8 +69,8 @@ pub(super) struct RestoreArguments {
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     skip_lines: Vec<u64>,
 
-    /// Restore even if the queue can lose messages through this exit. Can be repeated.
-    #[arg(long, value_name = "EXIT", value_delimiter = ',', ignore_case = true)]
+    /// Restore even if the queue can lose messages in this way. Can be repeated.
+    #[arg(long, value_name = "RISK", value_delimiter = ',', ignore_case = true)]
     accept_loss: Vec<ExitArgument>,
 
     #[command(flatten)]

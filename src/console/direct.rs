@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::cause::row::CauseRow;
 use redrive_replay::edit::json_difference::compact;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
@@ -45,6 +46,8 @@ pub(super) struct ConsoleReplayState {
     pub(super) refusal: Option<RefusalExplanation>,
     /// One replay for each target.
     pub(super) parts: Vec<DlqReplay>,
+    /// The causes of each part.
+    pub(super) causes: Vec<Vec<CauseRow>>,
     pub(super) warnings: Vec<String>,
     pub(super) new_exchanges: Vec<String>,
     pub(super) audit_file: Option<PathBuf>,
@@ -159,6 +162,7 @@ impl ConsoleReplay {
         let archive = direct.default_archive(directory);
         *self.state() = ConsoleReplayState {
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
+            causes: direct.parts.iter().map(|part| part.cause_rows.clone()).collect(),
             warnings,
             new_exchanges: direct
                 .parts

@@ -422,6 +422,7 @@ mod tests {
                 first_time: Some(time),
                 has_failure_time: true,
                 ordering_key: None,
+                moved_by: None,
                 earliest_failure: None,
                 headers: [header.into()].into(),
                 routing_key: "".into(),

@@ -16,6 +16,7 @@ use redrive_replay::cause::row::SeenPeriod;
 use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::origin;
+use redrive_replay::dead_letter::rewrite::last_replay;
 use redrive_replay::framework::redelivery_warning;
 use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
@@ -49,6 +50,8 @@ const LARGE_CONTENT_BYTES: usize = 16 << 20;
 pub(super) const MAX_HEADER_BYTES: usize = 255;
 /// The memory that the allocator and the reference counts add to a string.
 const STRING_OVERHEAD: usize = 24;
+/// The longest namespace and name of a replay, in characters.
+const MAX_REQUEST_NAME: usize = 320;
 const MAX_RECENT_STRINGS: usize = 4_096;
 
 /// The fields of a message that lists show and filters compare.
@@ -72,6 +75,8 @@ pub(super) struct MessageRow {
     pub(super) has_failure_time: bool,
     /// A hash of the key by which consumers may expect their messages in order.
     pub(super) ordering_key: Option<u64>,
+    /// The replay after which it has failed again, as `namespace/name`.
+    pub(super) moved_by: Option<Arc<str>>,
     /// A lower bound for an unknown `time`.
     pub(super) earliest_failure: Option<u64>,
     pub(super) attempts: Option<u64>,
@@ -295,6 +300,7 @@ impl MessageIndex {
                 .map(|last| self.queue.failure_context().first_failure(message, last))
                 .or(time),
             has_failure_time: recorded.is_some(),
+            moved_by: last_replay(message).map(|name| self.share(truncate(name, MAX_REQUEST_NAME))),
             ordering_key: ordering_key.map(|key| BuildHasherDefault::<DefaultHasher>::new().hash_one(key)),
             fingerprint,
             cause: self.share(cause_id),

@@ -3,6 +3,7 @@
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::rewrite::last_replay;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::message::Message;
 use tokio_util::sync::CancellationToken;
@@ -22,14 +23,26 @@ pub(crate) struct SurveyCounter {
     pub(crate) messages: u64,
     /// Messages whose work queue is unknown.
     pub(crate) unknown: u64,
+    /// Counts only the messages of this replay, which is named as `namespace/name`.
+    pub(crate) moved_by: Option<String>,
 }
 
-/// Refuses a large queue, because a partial read can reorder it. `bytes` is the queue's size.
+/// As [`scan_small_queue`], for all messages of these queues.
 pub(crate) async fn count_causes(
     dlq: &dyn DeadLetterQueue,
     bytes: Option<i64>,
     queues: &PipelineQueues,
     frameworks: FrameworkTable,
+    stop: &CancellationToken,
+) -> Result<CoveredScan<SurveyCounter>, ScanError> {
+    scan_small_queue(dlq, bytes, SurveyCounter::new(dlq.with_routes(queues).await?, frameworks), stop).await
+}
+
+/// Refuses a large queue, because a partial read can reorder it. `bytes` is the queue's size.
+pub(crate) async fn scan_small_queue(
+    dlq: &dyn DeadLetterQueue,
+    bytes: Option<i64>,
+    counter: SurveyCounter,
     stop: &CancellationToken,
 ) -> Result<CoveredScan<SurveyCounter>, ScanError> {
     if dlq.count_ready().await? > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20) {
@@ -38,8 +51,7 @@ pub(crate) async fn count_causes(
         );
         return Err(ScanError::Unsafe(why));
     }
-    let queues = dlq.with_routes(queues).await?;
-    dlq.scan(2 * MAX_MESSAGES, stop, SurveyCounter::new(queues, frameworks)).await
+    dlq.scan(2 * MAX_MESSAGES, stop, counter).await
 }
 
 impl SurveyCounter {
@@ -47,7 +59,7 @@ impl SurveyCounter {
     pub(crate) fn new(queues: PipelineQueues, frameworks: FrameworkTable) -> Self {
         let context = FailureContext { queues: &queues, frameworks: &frameworks };
         let statistics = MessageStatistics::for_queue(context, &[], epoch_millis());
-        Self { queues, frameworks, statistics, messages: 0, unknown: 0 }
+        Self { queues, frameworks, statistics, messages: 0, unknown: 0, moved_by: None }
     }
 }
 
@@ -55,7 +67,8 @@ impl MessageVisitor for SurveyCounter {
     fn visit(&mut self, mut message: Message) {
         self.queues.remove_foreign_headers(&mut message);
         let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
-        if !context.is_hidden(&message) {
+        let is_wanted = self.moved_by.is_none() || self.moved_by.as_deref() == last_replay(&message);
+        if is_wanted && !context.is_hidden(&message) {
             self.messages += 1;
             self.unknown += u64::from(context.has_unknown_queue(&message));
             self.statistics.add(self.statistics.values(&message));

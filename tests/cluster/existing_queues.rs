@@ -409,7 +409,7 @@ async fn returns_without_headers_are_counted_and_pause_a_replay() {
         world.replay("all", json!({"pipelineRef": pipeline, "pace": {"messagesPerSecond": 20}})).await;
         world
             .until_replay("all", "pauses", |replay| {
-                text_of(replay, "Succeeded").contains("came back, the limit")
+                text_of(replay, "Succeeded").contains("failed again, the limit")
             })
             .await;
         world.edit_replay("all", json!({"cancel": true})).await;

@@ -54,8 +54,8 @@ async fn stops(version: &str, purpose: &str, rate: usize, batch: usize, sample: 
     });
     world.replay("r", json!({"pace": {"messagesPerSecond": rate, "batch": batch}, "guard": guard})).await;
     world
-        .until_replay("r", "pauses because messages come back", |replay| {
-            phase_of(replay) == "Paused" && text_of(replay, "Succeeded").contains("came back")
+        .until_replay("r", "pauses because messages fail again", |replay| {
+            phase_of(replay) == "Paused" && text_of(replay, "Succeeded").contains("failed again")
         })
         .await;
     // The consumer's count is used, because the status may lag.
@@ -64,7 +64,7 @@ async fn stops(version: &str, purpose: &str, rate: usize, batch: usize, sample: 
     assert!(paused <= sample + batch, "{paused} moved before it paused");
 
     let stopped = world.until_phase("r", "Stopped").await;
-    assert!(text_of(&stopped, "Succeeded").contains("test messages came back"), "{stopped:?}");
+    assert!(text_of(&stopped, "Succeeded").contains("test messages failed again"), "{stopped:?}");
     let failed = all_dead(&wire, &consumer).await - walked;
     assert!(failed <= paused + CANARY, "{failed} moved in all");
     assert_eq!(failed, moved_by(&stopped), "each moved once, and failed once");
@@ -110,7 +110,7 @@ async fn paused_replay_keeps_its_test_time_across_a_restart_and_tests_on_request
 
     let patch = Patch::Merge(json!({"metadata": {"annotations": {TEST_NOW: "1"}}}));
     world.replays().patch("r", &PatchParams::default(), &patch).await.unwrap();
-    world.until_replay("r", "has tested", shows("test messages came back")).await;
+    world.until_replay("r", "has tested", shows("test messages failed again")).await;
     all_dead(&wire, &consumer).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     let summary = world.until_phase("r", "Cancelled").await.summary().unwrap().clone();

@@ -28,7 +28,7 @@ async fn replay_whose_messages_fail_again_ends_as_messages_returned() {
     let replay = world.until_phase("r", "MessagesReturned").await;
     assert_eq!(returned(&replay), Some(8));
     assert_eq!(verdict_of(&replay, "Succeeded"), "False MessagesReturned");
-    assert!(text_of(&replay, "Succeeded").starts_with("8 of 8 moved messages came back"));
+    assert!(text_of(&replay, "Succeeded").starts_with("8 of 8 moved messages failed again"));
     world.until_messages(&[(DLQ, 50), (SOURCE, 0)]).await;
     failing.stop().await;
     world.leave().await;
@@ -45,7 +45,7 @@ async fn replay_whose_messages_are_acknowledged_reports_no_returns() {
         deliveries.next().await.unwrap().unwrap().ack(Default::default()).await.unwrap();
     }
     let replay = world.until_phase("r", "Completed").await;
-    assert!(text_of(&replay, "Succeeded").contains("none came back within "));
+    assert!(text_of(&replay, "Succeeded").contains("none failed again within "));
     assert_eq!(returned(&replay), None);
     world.until_messages(&[(DLQ, 0), (SOURCE, 0)]).await;
     world.leave().await;

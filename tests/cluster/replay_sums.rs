@@ -76,7 +76,7 @@ async fn messages_moved_by_another_replay_are_reported_as_no_longer_in_the_queue
     world.edit_replay("r", json!({"suspend": false})).await;
     let summary = summary(&world, "CompletedWithFailures").await;
     let counts = "40 of 50 planned messages were moved; 10 no longer in the queue";
-    let unverified = "whether some came back is unknown: the target has no consumer";
+    let unverified = "whether some failed again is unknown: the target has no consumer";
     assert_eq!(summary.message, format!("{counts}; {unverified}"));
     world.leave().await;
 }

@@ -38,8 +38,8 @@ const causeLine = (page, text) => page.locator(".causes li", { hasText: text });
  * @param {Fail} fail
  */
 async function overviewShowsNewCause(page, fail) {
-  await causeLine(page, /AttributeError.*still failing/).waitFor();
-  await causeLine(page, /OperationalError.*ended \d+ min ago/).waitFor();
+  await causeLine(page, /AttributeError/).locator(".recent").waitFor();
+  await causeLine(page, /OperationalError.*Last seen\d+ min ago.*Replay…/).waitFor();
   await fail(DLQ, "ValueError");
   await causeLine(page, /ValueError.*new/).waitFor(PROMISED);
   await page.locator(".dlq:first-child", { hasText: /^orders.*\+\d+\/min.*live/ }).waitFor();
@@ -58,7 +58,9 @@ async function pagesFollowTheQueue(page, fail) {
   await fail(DLQ, "LookupError");
   await page.getByRole("row", { name: /LookupError new/ }).waitFor();
   assert.doesNotMatch(await page.innerText("main"), /out of date/);
-  assert.match(await page.innerText(".button.primary"), /^Replay \d+ messages of ended causes…$/);
+  assert.match(await page.innerText(".button.primary"), /^Replay \d+ messages…$/);
+  await see(page, "The replay tests every cause");
+  assert.deepEqual(await page.locator("#state .badge").allInnerTexts(), ["Failing"]);
   assert.deepEqual(await page.locator(".queue.alarm a").allInnerTexts(), [DLQ]);
   await page.setViewportSize({ width: 360, height: 740 });
   const bottom = await page.evaluate(() => document.querySelector("#causes tbody tr")?.getBoundingClientRect().bottom);
@@ -68,7 +70,6 @@ async function pagesFollowTheQueue(page, fail) {
   await link(page, /^AttributeError$/).click();
   await link(page, "2.4.0").waitFor();
   assert.deepEqual(await page.locator("#headers td.id").allInnerTexts(), ["2.4.0", "2.4.1"]);
-  assert.equal(await page.locator(".button.primary").count(), 0);
   await check(page, "live-cause");
   await link(page, /^Replay \d+ messages…/).click();
   await page.locator("form .still-failing").waitFor();
@@ -101,7 +102,7 @@ async function replayGetsTheLock(page) {
   await link(page, /^orders$/).click();
   await see(page, "messages read");
   for (const address of [page.url(), new URL(page.url()).origin]) await (await page.context().newPage()).goto(address);
-  await page.getByRole("row", { name: /OperationalError ended/ }).getByRole("link", { name: "Replay…" }).click();
+  await page.getByRole("row", { name: /OperationalError/ }).getByRole("link", { name: "Replay…" }).click();
   await page.getByLabel("Justification").fill("the database is back");
   assert.equal(await page.locator(".still-failing").count(), 0);
   await button(page, "Make the plan").click();
@@ -118,7 +119,7 @@ async function brokerOverviewShowsNewCause(page, fail) {
   await page.locator(".dlq", { hasText: "emails.dead" }).getByText("Read its causes").click();
   await see(page, "20 messages read");
   await link(page, "Redrive").click();
-  await causeLine(page, /SmtpError.*ended/).waitFor();
+  await causeLine(page, /SmtpError.*Last seen\d+ min ago/).waitFor();
   await fail("emails.dead", "TemplateError");
   await causeLine(page, /TemplateError.*new/).waitFor(PROMISED);
   await check(page, "live-broker");

@@ -79,7 +79,7 @@ async fn replay_needs_write_on_the_target_and_works_with_two_acls() {
     orders.run("replay", &flags).fails().has("ACL Write");
 
     orders.kafka.allow(&user, Topic(&orders.topic), &["WRITE"]).await;
-    orders.run("replay", &flags).succeeds().has("Only this machine").lacks("none came back");
+    orders.run("replay", &flags).succeeds().has("Only this machine").lacks("none failed again");
     orders.run("replay", &flags).succeeds();
 
     assert_eq!(orders.replayed().await, ["a", "b"]);

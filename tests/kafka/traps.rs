@@ -346,7 +346,7 @@ async fn replay_does_not_report_success_while_records_wait_in_a_retry_topic() {
     orders
         .run("replay", &flags)
         .has("up to 2 may still be in the target or its retry topics")
-        .lacks("none came back");
+        .lacks("none failed again");
 }
 
 #[tokio::test]

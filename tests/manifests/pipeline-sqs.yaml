@@ -27,7 +27,7 @@ case: on SQS, a survey
 base: sqs
 manifest: {spec: {deadLetter: {survey: true}}}
 refused:
-  - "spec: SQS has no surveys, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect"
+  - "spec: SQS has no periodic scans, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect"
 ---
 case: on SQS, recovery
 base: sqs

@@ -1,4 +1,4 @@
-//! The replay guard, the adaptive pace, and the count of the messages that come back.
+//! The replay guard, the adaptive pace, and the count of the messages that fail again.
 
 use redrive_testkit::nats::Answer;
 use rstest::rstest;
@@ -15,7 +15,7 @@ async fn working_consumer_gets_all_messages_and_none_comes_back() {
     let orders = Orders::create().await;
     let bodies = add_dead_letters(&orders, 20).await;
     let ledger = orders.consume(|_| Answer::Ack).await;
-    orders.run("replay", &GUARDED).succeeds().has("none came back").lacks("work queue");
+    orders.run("replay", &GUARDED).succeeds().has("none failed again").lacks("work queue");
     assert_eq!(ledger.handled(), bodies);
 }
 
@@ -55,7 +55,7 @@ async fn test_does_not_pass_while_its_messages_can_still_time_out() {
     let first = orders.consume(|_| Answer::term("broken")).await;
     let flags = ["--canary-after=2s", "--rate=20"];
     let replay = RunningReplay::start(&orders, &GUARDED[..4], &flags);
-    replay.wait_for("came back, the limit is").await;
+    replay.wait_for("failed again, the limit is").await;
     drop(first);
     let hanging = orders.consume(|_| Answer::Hold).await;
     replay.finish().await.fails().has("after 1 test");
@@ -64,7 +64,7 @@ async fn test_does_not_pass_while_its_messages_can_still_time_out() {
 
 #[rstest]
 #[case::guard(300, "after 1 test")]
-#[case::result(2, "whether some came back is unknown")]
+#[case::result(2, "whether some failed again is unknown")]
 #[tokio::test(flavor = "multi_thread")]
 async fn failures_that_do_not_fit_into_the_dlq_are_noticed(#[case] count: usize, #[case] result: &str) {
     let orders = Orders::create().await;
@@ -74,7 +74,7 @@ async fn failures_that_do_not_fit_into_the_dlq_are_noticed(#[case] count: usize,
     orders.nats.update_stream(dlq, json!({"max_bytes": bytes})).await;
     let answer = Answer::term("x".repeat(usize::try_from(bytes).unwrap()));
     let _ledger = orders.consume(move |_| answer.clone()).await;
-    RunningReplay::start(&orders, &GUARDED, &[]).finish().await.has(result).lacks("none came back");
+    RunningReplay::start(&orders, &GUARDED, &[]).finish().await.has(result).lacks("none failed again");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -155,16 +155,16 @@ async fn message_that_fails_again_moves_once_even_without_room_for_headers() {
     orders.dead_letter_messages(&Vec::from_iter(group("a", 0..12).into_iter().map(fill))).await;
     let _consumer = orders.sqs.consume(orders.queue, |message| message.body != "a-0");
 
-    orders.replay(&[]).fails().has("1 of 12 moved messages came back");
+    orders.replay(&[]).fails().has("1 of 12 moved messages failed again");
 
     assert_eq!(orders.sqs.count_requests("SendMessageBatch").await, 12);
     assert_has(&orders, orders.dlq, &[("a", 0..1)]).await;
 }
 
 #[rstest]
-#[case::one_test("--canary-tries=1", "of 15 test messages came back, after 1 test")]
-#[case::repeated_test("--canary-tries=2", "of 15 test messages came back, after 2 tests")]
-#[case::last_test_takes_the_rest("--canary-tries=3", "of 45 moved messages came back")]
+#[case::one_test("--canary-tries=1", "of 15 test messages failed again, after 1 test")]
+#[case::repeated_test("--canary-tries=2", "of 15 test messages failed again, after 2 tests")]
+#[case::last_test_takes_the_rest("--canary-tries=3", "of 45 moved messages failed again")]
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_test_leaves_every_group_in_order(#[case] tries: &str, #[case] result: &str) {
     let orders = with_groups(&[("a", 15), ("b", 15), ("c", 15)]).await;
@@ -198,7 +198,7 @@ async fn pause_after_a_passed_test_leaves_every_group_in_order() {
     });
 
     let flags = [&GUARDED[..4], &["--rate=5", "--canary-after=1s", "--canary-tries=1"]].concat();
-    orders.run("replay", &flags).fails().has("of 7 test messages came back");
+    orders.run("replay", &flags).fails().has("of 7 test messages failed again");
 
     let mut left = orders.sqs.take(orders.dlq).await;
     left.sort_by_key(|message| message.system["MessageGroupId"].clone());

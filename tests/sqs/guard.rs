@@ -1,4 +1,4 @@
-//! The replay guard, and the count of the messages that come back.
+//! The replay guard, and the count of the messages that fail again.
 
 use std::process::Stdio;
 
@@ -34,7 +34,7 @@ async fn broken_consumer_gets_only_the_test_messages(#[case] attributes: u32) {
     orders
         .run("replay", &GUARDED)
         .fails()
-        .has("5 of 5 test messages came back")
+        .has("5 of 5 test messages failed again")
         .has("5 of 30 planned messages");
     assert_eq!(orders.take_left().await.len(), 30);
 }
@@ -45,7 +45,7 @@ async fn working_consumer_gets_all_messages_after_the_test() {
     orders.sqs.set_faults(Faults::USUAL).await;
     orders.sqs.set_attributes(orders.queue, &[("VisibilityTimeout", "7200")]).await;
     let _consumer = orders.sqs.consume(orders.queue, |_| true);
-    orders.run("replay", &GUARDED).succeeds().has("none came back within");
+    orders.run("replay", &GUARDED).succeeds().has("none failed again within");
     assert!(orders.take_left().await.is_empty());
 }
 
@@ -57,7 +57,7 @@ async fn failures_after_the_test_are_counted_by_their_ids() {
         received += 1;
         received <= 17
     });
-    orders.run("replay", &GUARDED).fails().has("3 of 20 moved messages came back").lacks("at least 3");
+    orders.run("replay", &GUARDED).fails().has("3 of 20 moved messages failed again").lacks("at least 3");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -69,7 +69,7 @@ async fn failures_after_the_test_stop_a_replay_that_is_shorter_than_the_delay_of
         received <= 5
     });
     let flags = [&GUARDED[..], &["--rate=8", "--canary-after=1s"]].concat();
-    orders.run("replay", &flags).fails().has("test messages came back").has("not reached before the end");
+    orders.run("replay", &flags).fails().has("test messages failed again").has("not reached before the end");
     assert_eq!(orders.take_left().await.len(), 195);
 }
 
@@ -85,7 +85,7 @@ async fn failures_after_the_test_stop_the_replay() {
         received <= 5
     });
     let flags = [&GUARDED[..], &["--rate=5", "--canary-after=1s"]].concat();
-    orders.run("replay", &flags).fails().has("test messages came back").has("not reached before the end");
+    orders.run("replay", &flags).fails().has("test messages failed again").has("not reached before the end");
     assert_eq!(orders.take_left().await.len(), 495);
 }
 
@@ -102,7 +102,7 @@ async fn consumers_own_copy_without_attributes_is_a_return() {
     .await;
     let failed = orders.take_replayed().await.remove(0);
     orders.sqs.send(orders.dlq, &[TestMessage::new(failed)]).await;
-    Printed::from_output(replay.wait_with_output().unwrap()).fails().has("1 of 5 test messages came back");
+    Printed::from_output(replay.wait_with_output().unwrap()).fails().has("1 of 5 test messages failed again");
 }
 
 #[tokio::test]
@@ -136,7 +136,7 @@ async fn new_envelope_of_a_function_is_a_return() {
     orders.sqs.send(orders.dlq, &[envelope(&failed.request_id), envelope("unrelated")]).await;
     Printed::from_output(replay.wait_with_output().unwrap())
         .fails()
-        .has("at least 1 of 2 moved messages came back");
+        .has("at least 1 of 2 moved messages failed again");
 }
 
 #[tokio::test]
@@ -158,7 +158,7 @@ async fn deadline_that_leaves_no_time_for_the_test_is_met_and_reported() {
         .run("replay", &flags)
         .succeeds()
         .has("3 moved without waiting for results")
-        .lacks("none came back");
+        .lacks("none failed again");
     assert_eq!(orders.take_replayed().await.len(), 8);
 }
 

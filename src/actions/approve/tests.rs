@@ -114,11 +114,11 @@ fn plan_with_an_error_or_without_messages_is_not_approved() {
 #[test]
 fn ended_replay_is_not_approved() {
     let summary = json!({
-        "result": "Stopped", "message": "it came back", "finished": "2026-11-29T22:00:00Z", "matched": 1,
+        "result": "Stopped", "message": "it failed again", "finished": "2026-11-29T22:00:00Z", "matched": 1,
         "replayed": 1, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
     });
     let why = refused(json!({}), json!({"plan": plan(), "summary": summary}), "approver@example.com");
-    assert_eq!(why, "the replay has ended (Stopped: it came back): create a new one");
+    assert_eq!(why, "the replay has ended (Stopped: it failed again): create a new one");
 }
 
 #[rstest]

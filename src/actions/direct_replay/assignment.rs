@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_replay::cause::row::CauseRow;
 use redrive_replay::cause::{Cause, CauseStatistics, CauseSummary};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
@@ -82,6 +83,10 @@ impl AssignedMessages {
             count
         };
         self.causes.largest(MAX_PLAN_ITEMS, &[]).0.iter().map(with_text).collect()
+    }
+
+    pub(super) fn cause_rows(&self) -> Vec<CauseRow> {
+        self.causes.rows(MAX_PLAN_ITEMS)
     }
 
     pub(super) fn variants(&self, causes: &[CauseCount]) -> Vec<VariantCount> {

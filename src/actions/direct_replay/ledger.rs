@@ -21,7 +21,8 @@ pub(crate) async fn needs_start_time(
 ) -> Result<bool, BrokerError> {
     let Some(topics) = broker.storage().topics() else { return Ok(false) };
     let is_bounded = spec.select.as_ref().is_some_and(|select| {
-        select.failed_after.is_some() || select.newer_than.is_some() || !select.message_ids.is_empty()
+        let names_messages = !select.message_ids.is_empty() || !select.fingerprints.is_empty();
+        select.failed_after.is_some() || select.newer_than.is_some() || names_messages
     });
     Ok(!is_bounded && spec.operation() == ReplayOperation::Replay && topics.predates_ledger(queue).await?)
 }

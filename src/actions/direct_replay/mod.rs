@@ -22,6 +22,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use redrive_replay::cause::row::CauseRow;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::ReplayTarget;
 use redrive_replay::words::BrokerWords;
@@ -39,6 +40,12 @@ use crate::replay_worker::plan::NewPlan;
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";
+
+/// The name of a replay in the headers of its messages, with or without a cluster.
+pub(crate) fn request_name(replay: &DlqReplay) -> String {
+    let meta = &replay.metadata;
+    format!("{}/{}", meta.namespace.as_deref().unwrap_or(NAMESPACE), meta.name.as_deref().unwrap_or_default())
+}
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DirectReplayError {
@@ -81,6 +88,7 @@ pub(crate) struct DirectReplay {
 pub(crate) struct DirectReplayPart {
     /// The settings and the plan. `pipelineRef` names the queue that is read.
     pub(crate) replay: DlqReplay,
+    pub(crate) cause_rows: Vec<CauseRow>,
     run: RunSettings,
     plan: NewPlan,
     /// Whether the target lacks the exchange through which messages keep their routing key.

@@ -303,6 +303,7 @@ impl PartPlanner {
             target,
         )?;
         let causes = messages.causes();
+        let cause_rows = messages.cause_rows();
         let variants = messages.variants(&causes);
         let work_queues = match run.target {
             ReplayTarget::Origin { .. } => messages.fanout_finding(),
@@ -329,7 +330,7 @@ impl PartPlanner {
         }
         replay.status = Some(DlqReplayStatus { plan: Some(shown), ..DlqReplayStatus::default() });
         let needs_exchange = lacks_exchange && self.surroundings.other_queues.contains(target);
-        Ok(DirectReplayPart { replay, run, plan, needs_exchange, archive: None })
+        Ok(DirectReplayPart { replay, cause_rows, run, plan, needs_exchange, archive: None })
     }
 
     async fn check_part(

@@ -237,7 +237,7 @@ impl DlqReplay {
         conditions.iter().find(|condition| condition.type_ == ReplayCondition::Succeeded.as_str())
     }
 
-    /// The phase with its cause, such as `Paused: 12 of the last 50 messages came back`.
+    /// The phase with its cause, such as `Paused: 12 of the last 50 messages failed again`.
     pub fn describe_phase(&self) -> String {
         match self.succeeded() {
             Some(one) if one.message.is_empty() => one.reason.clone(),

@@ -13,7 +13,7 @@ const RULES: ExternalRules =
     ExternalRules { member: "sqs", broker: Capabilities::SQS, further_fields: &[], excluded_fields: &[] };
 
 const ONE_IDENTITY: &str = "a pipeline never uses the operator's rights on AWS: set exactly one of broker.sqs.roleArn and broker.sqs.secretRef";
-const NO_SURVEY: &str = "SQS has no surveys, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect";
+const NO_SURVEY: &str = "SQS has no periodic scans, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect";
 const NO_RECOVERY: &str = "SQS has no recovery, because each read hides messages, counts as a receive and can clear your alarms: leave out recovery, and run redrive replay";
 const TARGETS_NOT_ALLOWED: &str = "broker.sqs.replayTargets has no effect without Queue in replayPolicy.allowedTargets: add it, or leave out the list";
 

@@ -3,6 +3,7 @@
 mod given_flags;
 mod joint_progress;
 mod ledger_copy;
+mod part_printer;
 mod questions;
 
 use std::fs::File;
@@ -17,20 +18,20 @@ use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
 
-use self::joint_progress::JointProgress;
+use self::part_printer::PartPrinter;
 use super::edit::describe_examples;
 use super::error::{ReplayFlagError, ReplayStartError};
 use super::flags::QueueOrExchange;
-use super::follow::Screen;
 use super::interactive::confirm_start;
 use super::listing::describe_listing;
+use super::short_text::{ReplayText, TextLength, describe_new_failures};
 use super::{Ending, ReplayArguments, refused, text};
+use crate::actions::cause_rows::read_cause_rows;
 use crate::actions::direct_replay::files::create_state_directory;
-use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
-use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver, PlanRefusal};
+use crate::actions::direct_replay::ledger::{NO_HISTORY, needs_start_time};
+use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PlanRefusal};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::conditions::ReplayReason;
-use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
+use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
 use crate::brokers::interface::{Broker, Capabilities, ScanError};
 use crate::cli::broker_access::refuse_flags;
 use crate::cli::delivery_limit::offer_to_lift;
@@ -212,17 +213,14 @@ fn refuse_start(spec: &DlqReplaySpec, why: &str, words: BrokerWords) -> Ending {
     refused(&format!("{}; {}", why, text::nothing_done(spec.operation(), words)))
 }
 
-pub(super) async fn run(
-    arguments: &ReplayArguments,
-    mut spec: DlqReplaySpec,
-) -> Result<Ending, CommandError> {
+pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
     check_broker_flags(arguments, &spec)?;
     check_flags(&arguments.direct, &spec)?;
     if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
         return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
     }
     let mut chosen = choose_queue(arguments).await?;
-    if let Some(why) = questions::ask_before_plan(arguments, &mut chosen, &mut spec).await? {
+    if let Some(why) = questions::ask_before_plan(arguments, &mut chosen, &spec).await? {
         return Ok(refuse_start(&spec, &why, chosen.capabilities().words));
     }
     stop_on_signals(chosen.stop.clone())?;
@@ -278,7 +276,7 @@ async fn review_and_run(
     let capabilities = chosen.capabilities();
     let words = capabilities.words;
     let warnings = describe_unplanned(&direct, capabilities);
-    print(&(describe_plans(arguments, &direct) + &warnings));
+    print(&(describe_plans(arguments, spec, chosen, &direct).await? + &warnings));
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
     let untouched = |why: &str| refuse_start(spec, why, words);
     if replays.is_empty() {
@@ -359,19 +357,16 @@ async fn run_parts(
     chosen: &ChosenQueue,
     audit_file: &Arc<File>,
 ) -> Ending {
-    let mut printer = PartPrinter {
-        arguments,
-        direct,
-        queue: &chosen.queue,
-        screen: None,
-        joint: None,
-        has_started: false,
-        incomplete: Vec::new(),
-    };
+    let mut printer = PartPrinter::new(arguments, direct, &chosen.queue);
     let result = tokio::select! {
         result = direct.run(audit_file, &mut printer, &chosen.stop) => result,
         never = explain_slow_stop(&chosen.stop) => never,
     };
+    for request in printer.with_failures {
+        let rows =
+            read_cause_rows(&chosen.queue, &*chosen.broker.client(), Some(request), &chosen.stop).await;
+        print(&describe_new_failures(&rows, direct.capabilities().words));
+    }
     if direct.parts.len() > 1 && !printer.incomplete.is_empty() {
         eprint!("\n{}", text::wrap(&format!("Not completed: {}", printer.incomplete.join(", "))));
     }
@@ -406,13 +401,24 @@ async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, Comman
     Ok(ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline: None })
 }
 
-fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String {
+async fn describe_plans(
+    arguments: &ReplayArguments,
+    spec: &DlqReplaySpec,
+    chosen: &ChosenQueue,
+    direct: &DirectReplay,
+) -> Result<String, CommandError> {
     let capabilities = direct.capabilities();
-    let describe = if arguments.details { text::plan } else { text::short_plan };
+    let length = arguments.text_length();
+    let lacks_start_time = needs_start_time(&*chosen.broker.client(), &chosen.queue.name, spec).await?;
+    if lacks_start_time && length != TextLength::Brief {
+        eprintln!("note: {NO_HISTORY} To set a start time, add --failed-after or --newer-than.");
+    }
+    let lacks_start_time = lacks_start_time && length == TextLength::Brief;
     let mut out = String::new();
     for part in &direct.parts {
         let replay = &part.replay;
-        out.extend(replay.plan().map(|plan| describe(replay, plan, capabilities) + "\n"));
+        let text = ReplayText { length, causes: part.cause_rows.clone(), lacks_start_time };
+        out.extend(replay.plan().map(|plan| text.plan(replay, plan, capabilities) + "\n"));
         if let Some(exchange) = part.new_exchange() {
             text::paragraph(
                 &mut out,
@@ -426,7 +432,7 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
     }
     out.extend(direct.examples.as_deref().map(describe_examples));
     out.extend(direct.listing.as_ref().map(|listing| describe_listing(listing, capabilities.words)));
-    out
+    Ok(out)
 }
 
 fn describe_unplanned(
@@ -470,115 +476,4 @@ async fn prepare(
     }
     print(&format!("Audit records {}\n", text::clean(&audit.to_string_lossy())));
     Ok(audit_file)
-}
-
-/// Prints the progress and the result of each part.
-struct PartPrinter<'a> {
-    arguments: &'a ReplayArguments,
-    direct: &'a DirectReplay,
-    queue: &'a ReadableQueue,
-    screen: Option<Screen>,
-    /// Set while parts move together.
-    joint: Option<JointProgress>,
-    /// Whether a part has passed the checks at its start.
-    has_started: bool,
-    /// The target and the result of each part that has not completed.
-    incomplete: Vec<String>,
-}
-
-impl PartPrinter<'_> {
-    fn note_result(&mut self, index: usize, result: ReplayReason) {
-        let words = self.direct.capabilities().words;
-        let plan = self.direct.parts[index].replay.plan().filter(|_| result != ReplayReason::Completed);
-        self.incomplete.extend(plan.map(|plan| format!("{} ({result})", text::routes(plan, words))));
-    }
-
-    fn begin_part(&mut self, index: usize) {
-        let words = self.direct.capabilities().words;
-        self.screen = None;
-        self.joint = None;
-        if let Some(plan) = self.direct.parts[index].replay.plan().filter(|_| self.direct.parts.len() > 1) {
-            print(&format!("\nTo {}\n", text::routes(plan, words)));
-        }
-    }
-}
-
-impl PartObserver for PartPrinter<'_> {
-    fn on_skipped(&mut self, index: usize) {
-        let words = self.direct.capabilities().words;
-        self.begin_part(index);
-        self.note_result(index, ReplayReason::Cancelled);
-        print(&format!(
-            "Not started: its {messages} stay in the {queue}\n",
-            queue = words.queue,
-            messages = words.messages
-        ));
-    }
-
-    fn on_joint_start(&mut self, indexes: &[usize]) {
-        let capabilities = self.direct.capabilities();
-        eprintln!("\nReplaying to {} work {}", indexes.len(), capabilities.words.queues);
-        let joint = JointProgress::new(
-            indexes.iter().map(|index| (*index, self.direct.parts[*index].replay.clone())),
-        );
-        self.screen = Some(self.arguments.screen(&joint.to_replay(), capabilities));
-        self.joint = Some(joint);
-    }
-
-    fn on_start(&mut self, index: usize) {
-        self.begin_part(index);
-        self.screen =
-            Some(self.arguments.screen(&self.direct.parts[index].replay, self.direct.capabilities()));
-    }
-
-    fn on_progress(&mut self, index: usize, replay: &DlqReplay) {
-        let sum = self.joint.as_mut().map(|joint| {
-            joint.update(index, replay.clone());
-            joint.to_replay()
-        });
-        let replay = sum.as_ref().unwrap_or(replay);
-        if let Some(screen) = &mut self.screen {
-            screen.show(replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
-        }
-    }
-
-    fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
-        let capabilities = self.direct.capabilities();
-        let words = capabilities.words;
-        self.screen = None;
-        self.note_result(index, summary.result);
-        self.has_started |= Ending::of(summary.result) != Ending::Refused;
-        print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary, words)));
-        if capabilities.has_ledger && replay.spec.operation() == ReplayOperation::Discard {
-            print(&text::wrap(DISCARD_ERASES_NOTHING));
-        }
-        if let Some(archive) = self.direct.parts[index].kept_archive() {
-            let file = archive.to_string_lossy();
-            if summary.returned.is_some_and(|count| count > 0) {
-                print(&format!(
-                    "The originals are in {}.\nThe {} that failed again are already back: a restore would duplicate them.\n",
-                    text::clean(&file),
-                    words.messages
-                ));
-                return;
-            }
-            let restore =
-                self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);
-            print(&format!(
-                "The originals are in {}. To put them back into the {}:\n",
-                text::clean(&file),
-                words.queue
-            ));
-            print(&restore.to_block());
-        } else if !self.arguments.direct.no_archive {
-            eprintln!(
-                "{}",
-                format!(
-                    "The archive is not kept, because the command has removed none of its {messages} from the {queue}.",
-                    queue = words.queue,
-                    messages = words.messages
-                )
-            );
-        }
-    }
 }

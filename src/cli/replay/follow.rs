@@ -12,17 +12,22 @@ use kube::core::Status;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::{self, watch_object};
 use redrive_replay::words::BrokerWords;
+use tokio_util::sync::CancellationToken;
 
 use super::edit::print_examples;
 use super::ending::Ending;
 use super::listing::print_listing;
+use super::short_text::{ReplayText, describe_new_failures};
 use super::text;
+use crate::actions::cause_rows::read_pipeline_causes;
 use crate::actions::cluster::Connected;
+use crate::actions::direct_replay::request_name;
 use crate::actions::error::refusal;
+use crate::api::DlqReplay;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayPlan};
 use crate::brokers::interface::Capabilities;
 use crate::cli::output::OutputFormat;
+use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
 
 /// The shortest time between two lines that only show progress.
@@ -54,20 +59,6 @@ pub(in crate::cli) enum FollowError {
         "interrupted, but the replay continues. To follow or end it:\n  {follow_command}\n  {cancel_command}"
     )]
     Interrupted { follow_command: String, cancel_command: String },
-}
-
-/// Follows a replay. Fails if the replay is deleted before it has ended.
-///
-/// Prints each plan except the one that `replay` already has. With JSON or YAML output, the result is the final
-/// resource.
-pub(in crate::cli) async fn follow(
-    cluster: &Connected,
-    replay: &DlqReplay,
-    until: Until,
-    output: OutputFormat,
-    capabilities: Capabilities,
-) -> Result<Ending, CommandError> {
-    Screen::new(replay, output, capabilities).follow(cluster, replay, until).await
 }
 
 /// The text of an error after which the watch is retried, or `Err` for a permanent one.
@@ -105,19 +96,19 @@ fn is_approval_unseen(replay: &DlqReplay) -> bool {
 }
 
 /// Shows the progress, as a bar on a terminal and as lines otherwise.
-pub(super) struct Screen {
+pub(in crate::cli) struct Screen {
     bar: Option<ProgressBar>,
     lines: ProgressLines,
     began: Instant,
     /// The hash of the last plan that the user has seen.
     pub(super) shown_plan: Option<String>,
-    pub(super) describe_plan: fn(&DlqReplay, &ReplayPlan, Capabilities) -> String,
+    pub(super) text: ReplayText,
     output: OutputFormat,
     capabilities: Capabilities,
 }
 
 impl Screen {
-    pub(super) fn new(replay: &DlqReplay, output: OutputFormat, capabilities: Capabilities) -> Self {
+    pub(in crate::cli) fn new(replay: &DlqReplay, output: OutputFormat, capabilities: Capabilities) -> Self {
         let shown_plan = replay.plan().map(|plan| plan.hash.clone());
         let bar = std::io::stderr().is_terminal().then(bar);
         Self {
@@ -126,12 +117,15 @@ impl Screen {
             lines: ProgressLines::default(),
             began: Instant::now(),
             shown_plan,
-            describe_plan: text::plan,
+            text: ReplayText::default(),
             output,
         }
     }
 
-    /// See [`follow`].
+    /// Follows a replay. Fails if the replay is deleted before it has ended.
+    ///
+    /// Prints each plan except the one that `replay` already has. With JSON or YAML output, the result is the final
+    /// resource.
     pub(super) async fn follow(
         mut self,
         cluster: &Connected,
@@ -139,19 +133,35 @@ impl Screen {
         until: Until,
     ) -> Result<Ending, CommandError> {
         let (last, ending) = self.watch(cluster, replay, until).await?;
+        self.finish(cluster, &last).await.map(|()| ending)
+    }
+
+    /// Prints the last state. It can read the queue, so it handles Ctrl-C itself.
+    pub(in crate::cli) async fn finish(
+        self,
+        cluster: &Connected,
+        last: &DlqReplay,
+    ) -> Result<(), CommandError> {
         self.clear_bar();
         if self.output == OutputFormat::Text {
-            let stop = print_examples(cluster, &last).await?;
+            let stop = print_examples(cluster, last).await?;
             if last.spec.dry_run {
-                print_listing(cluster, &last, None, &stop, self.capabilities.words).await?;
+                print_listing(cluster, last, None, &stop, self.capabilities.words).await?;
             }
         }
-        self.end(&last);
-        Ok(ending)
+        self.end(last);
+        if self.output == OutputFormat::Text && last.summary().is_some_and(|end| end.returned > Some(0)) {
+            let stop = CancellationToken::new();
+            stop_on_signals(stop.clone())?;
+            let rows =
+                Box::pin(read_pipeline_causes(cluster, &last.spec, Some(request_name(last)), &stop)).await;
+            print(&describe_new_failures(&rows, self.capabilities.words));
+        }
+        Ok(())
     }
 
     /// Shows the plan and the progress, and returns the last state.
-    pub(super) async fn watch(
+    pub(in crate::cli) async fn watch(
         &mut self,
         cluster: &Connected,
         replay: &DlqReplay,
@@ -191,7 +201,7 @@ impl Screen {
             Some(_) => "The plan was made again:\n",
             None => "",
         };
-        Some(format!("{heading}{}\n", (self.describe_plan)(replay, plan, self.capabilities)))
+        Some(format!("{heading}{}\n", self.text.plan(replay, plan, self.capabilities)))
     }
 
     pub(super) fn show(&mut self, replay: &DlqReplay, is_end: bool) {
@@ -248,7 +258,7 @@ impl Screen {
     fn end(&self, replay: &DlqReplay) {
         let summary = replay.status.as_ref().and_then(|status| status.summary.as_ref());
         let text = match summary {
-            Some(summary) => text::summary(replay, summary, self.capabilities.words),
+            Some(summary) => self.text.result(replay, summary, self.capabilities.words),
             None => format!("{}\n", text::phase(replay)),
         };
         self.output.print_resource(replay, &text::wrap_for(&std::io::stdout(), text));
@@ -431,7 +441,7 @@ mod tests {
     fn summary_ends_following() {
         let mut ended = replay("Stopped", None, Value::Null);
         let summary = json!({
-            "result": "Stopped", "message": "it came back", "finished": "2026-11-29T22:00:00Z", "matched": 1,
+            "result": "Stopped", "message": "it failed again", "finished": "2026-11-29T22:00:00Z", "matched": 1,
             "replayed": 1, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
         });
         ended.status.as_mut().unwrap().summary = serde_json::from_value(summary).unwrap();

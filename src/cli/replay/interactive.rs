@@ -1,15 +1,20 @@
 //! `redrive replay PIPELINE` on a terminal: creates the replay suspended, shows its plan, asks, and follows it.
 
+use std::pin::pin;
+
 use kube::ResourceExt;
 use kube::api::DeleteParams;
+use redrive_replay::cause::row::CauseRow;
 use redrive_replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 use redrive_replay::words::capitalized;
+use tokio_util::sync::CancellationToken;
 
 use super::edit::print_examples;
 use super::error::ReplayStartError;
-use super::follow::{FollowError, Until};
+use super::follow::{FollowError, Screen, Until};
 use super::listing::print_listing;
 use super::{Ending, ReplayArguments, refused, text};
+use crate::actions::cause_rows::read_pipeline_causes;
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::create;
@@ -37,9 +42,11 @@ pub(super) async fn run(
         manifest.spec.plan_expires_after = Some(PLAN_LIFETIME);
     }
     let mut interrupted = Box::pin(interruption()?);
+    let mut screen = arguments.screen(&manifest, capabilities);
+    screen.text.causes = read_causes(cluster, &manifest, &mut interrupted).await?;
     let mut replay = create(cluster, manifest, arguments.name.is_none()).await?;
     let name = replay.name_any();
-    let reviewed = review(arguments, cluster, &mut replay, &mut interrupted, capabilities).await;
+    let reviewed = review(arguments, cluster, screen, &mut replay, &mut interrupted, capabilities).await;
     if let Some(ended) = reviewed.transpose() {
         if let Err(error) = delete_unstarted(cluster, &name).await {
             eprintln!("warning: dlqreplay/{name} was not deleted: {}", CommandError::from(error));
@@ -47,13 +54,34 @@ pub(super) async fn run(
         return ended;
     }
     control(cluster, &name, ReplayAction::Resume).await?;
-    tokio::select! {
-        ended = arguments.screen(&replay, capabilities).follow(cluster, &replay, Until::Ended) => ended,
+    let mut screen = arguments.screen(&replay, capabilities);
+    let (last, ending) = tokio::select! {
+        ended = screen.watch(cluster, &replay, Until::Ended) => ended?,
         () = interrupted => {
             let command = |words: &[&str]| SuggestedCommand::new(words).with(arguments.cluster.flags()).to_string();
             let follow_command = command(&["replay", "--follow", &name]);
             let cancel_command = command(&["cancel", &name]);
-            Err(FollowError::Interrupted { follow_command, cancel_command }.into())
+            return Err(FollowError::Interrupted { follow_command, cancel_command }.into());
+        }
+    };
+    screen.finish(cluster, &last).await.map(|()| ending)
+}
+
+/// Reads before the replay exists, so that it does not compete with the plan for the queue.
+async fn read_causes(
+    cluster: &Connected,
+    manifest: &DlqReplay,
+    interrupted: impl Future<Output = ()>,
+) -> Result<Vec<CauseRow>, ReplayStartError> {
+    let stop = CancellationToken::new();
+    let mut read = pin!(read_pipeline_causes(cluster, &manifest.spec, None, &stop));
+    tokio::select! {
+        causes = &mut read => Ok(causes),
+        () = interrupted => {
+            // Dropping the read could reorder the queue.
+            stop.cancel();
+            read.await;
+            Err(ReplayStartError::Interrupted)
         }
     }
 }
@@ -62,17 +90,15 @@ pub(super) async fn run(
 async fn review(
     arguments: &ReplayArguments,
     cluster: &Connected,
+    mut screen: Screen,
     replay: &mut DlqReplay,
     interrupted: &mut (impl Future<Output = ()> + Unpin),
     capabilities: Capabilities,
 ) -> Result<Option<Ending>, CommandError> {
     let words = capabilities.words;
     let ending;
-    (*replay, ending) = unless(
-        &mut *interrupted,
-        arguments.screen(replay, capabilities).watch(cluster, replay, Until::Planned),
-    )
-    .await?;
+    (*replay, ending) = unless(&mut *interrupted, screen.watch(cluster, replay, Until::Planned)).await?;
+    drop(screen);
     let operation = replay.spec.operation();
     if ending == Ending::Good && replay.finding(NO_SUCH_CAUSE_CHECK).is_some() {
         return Ok(Some(refused(

@@ -214,7 +214,7 @@ pub(in crate::cli) fn selection_gaps(
         (
             summary.is_unlocked,
             format!(
-                "it may lack {} that a replay or a survey holds: give the broker user configure permission on redrive.lock.*",
+                "it may lack {} that a replay or a scan holds: give the broker user configure permission on redrive.lock.*",
                 words.messages
             ),
         ),

@@ -8,12 +8,14 @@ use std::sync::LazyLock;
 
 use jiff::Timestamp;
 use redrive_replay::cause::UNTYPED_ERROR;
+use redrive_replay::cause::row::CauseRow;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
 
 use super::settings::settings;
+use crate::actions::cause_rows::planned_rows;
 use crate::actions::edit_examples::describe_edit;
 use crate::actions::replay_result::result_figures;
 use crate::api::conditions::{ReplayReason, cut};
@@ -22,18 +24,13 @@ use crate::api::{
     ReplayProgress, ReplaySummary, ReplayTo, Severity,
 };
 use crate::brokers::interface::Capabilities;
+use crate::cli::cause_cells::cause_table;
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
 
 /// The maximum number of values in one section of the histogram.
-const SHOWN: usize = 10;
-
-/// The maximum number of causes in a short plan.
-const SHORT_CAUSES: usize = 3;
-
-/// Findings that need no decision, and that a short plan omits.
-const ROUTINE_CHECKS: [&str; 2] = ["ConsumerTimeout", "NoErrorTypes"];
+pub(super) const SHOWN: usize = 10;
 
 /// The line width of wrapped text, in columns.
 const WIDTH: usize = 96;
@@ -136,36 +133,33 @@ pub(super) fn nothing_done(operation: ReplayOperation, words: BrokerWords) -> St
 /// The plan of a replay, as `redrive replay` and `redrive approve` print it.
 #[must_use]
 pub(in crate::cli) fn plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
-    plan_at(replay, plan, Timestamp::now(), capabilities)
+    plan_with_causes(replay, plan, &[], capabilities)
 }
 
-/// The counts, the top causes and the findings: what a user needs to start their own replay.
-pub(super) fn short_plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
-    let mut out = overview(replay, plan, capabilities);
-    for (index, cause) in plan.causes.iter().take(SHORT_CAUSES).enumerate() {
-        let line = format!("{}  {}  {}", cause.id, number(cause.count), clean(&cause.summary));
-        row(&mut out, if index == 0 { "Causes" } else { "" }, &cut(&line, WIDTH - 14));
-        for Bucket { value, count } in variants(plan, cause) {
-            row(&mut out, "", &cut(&format!("  {}  {}", number(count), clean(&value)), WIDTH - 14));
-        }
-    }
-    if plan.causes.len() > SHORT_CAUSES {
-        row(&mut out, "", "and more: --details shows the whole plan");
-    }
-    out.extend(error_text_hint(replay));
-    let relevant = plan.findings.iter().filter(|finding| !ROUTINE_CHECKS.contains(&finding.check.as_str()));
-    findings(&mut out, &relevant.cloned().collect::<Vec<_>>(), replay.spec.operation());
-    out
+/// As [`plan`], with the texts and times of the `known` causes.
+pub(in crate::cli) fn plan_with_causes(
+    replay: &DlqReplay,
+    plan: &ReplayPlan,
+    known: &[CauseRow],
+    capabilities: Capabilities,
+) -> String {
+    plan_at(replay, plan, known, Timestamp::now(), capabilities)
+}
+
+/// One line for each variant of a cause that has several.
+pub(super) fn variants(plan: &ReplayPlan, cause: &CauseRow) -> Vec<String> {
+    let to_line = |Bucket { value, count }| cut(&format!("{}  {}", number(count), clean(&value)), WIDTH - 2);
+    variant_buckets(plan, cause).into_iter().map(to_line).collect()
 }
 
 /// The variants of a cause that has several, and the rest of its messages.
-fn variants(plan: &ReplayPlan, cause: &CauseCount) -> Vec<Bucket> {
+fn variant_buckets(plan: &ReplayPlan, cause: &CauseRow) -> Vec<Bucket> {
     let listed = plan.variants_of(&cause.id).take(MAX_PLANNED_VARIANTS).map(|variant| Bucket {
         value: format!("{}  {}", variant.id, variant.description()).trim_end().to_owned(),
         count: variant.count,
     });
     let mut rows: Vec<_> = listed.collect();
-    let rest = cause.count - rows.iter().map(|row| row.count).sum::<i64>();
+    let rest = cause.count.cast_signed() - rows.iter().map(|row| row.count).sum::<i64>();
     if !rows.is_empty() && rest > 0 {
         rows.push(Bucket { value: "other variants".to_owned(), count: rest });
     }
@@ -211,15 +205,10 @@ fn planned_counts(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilit
     out
 }
 
-fn overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+pub(super) fn overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
     let operation = replay.spec.operation();
     let mut out = format!("{}\n{}", head(replay, capabilities), planned_counts(replay, plan, capabilities));
-    if let Some(expected) = plan.expected_duration {
-        // With leased reads, the replay guard also reads the queue, and waits for a backlog of the target.
-        let may_take_longer = replay.spec.is_adaptive() || capabilities.has_leased_reads;
-        let (name, bound) = if may_take_longer { ("Takes", "at least ") } else { ("Takes about", "") };
-        row(&mut out, name, &format!("{bound}{}", units::span(expected.as_millis())));
-    }
+    duration_row(&mut out, replay, plan, capabilities);
     if operation != ReplayOperation::Discard {
         row(&mut out, "Reaches", &routes(plan, capabilities.words));
     }
@@ -229,7 +218,26 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -
     out
 }
 
-fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp, capabilities: Capabilities) -> String {
+pub(super) fn duration_row(
+    out: &mut String,
+    replay: &DlqReplay,
+    plan: &ReplayPlan,
+    capabilities: Capabilities,
+) {
+    let Some(expected) = plan.expected_duration else { return };
+    // With leased reads, the replay guard also reads the queue, and waits for a backlog of the target.
+    let may_take_longer = replay.spec.is_adaptive() || capabilities.has_leased_reads;
+    let (name, bound) = if may_take_longer { ("Takes", "at least ") } else { ("Takes about", "") };
+    row(out, name, &format!("{bound}{}", units::span(expected.as_millis())));
+}
+
+fn plan_at(
+    replay: &DlqReplay,
+    plan: &ReplayPlan,
+    known: &[CauseRow],
+    now: Timestamp,
+    capabilities: Capabilities,
+) -> String {
     let operation = replay.spec.operation();
     let mut out = overview(replay, plan, capabilities);
     if plan.colliding_ids > 0 {
@@ -243,17 +251,28 @@ fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp, capabilities: 
     row(&mut out, "Plan", &clean(&plan.hash));
     row(&mut out, "Plan age", &age(plan.made.0, now));
     scope(&mut out, replay, plan, capabilities.words);
-    let cause =
-        |cause: &CauseCount| Bucket { value: format!("{}  {}", cause.id, cause.summary), count: cause.count };
-    buckets(&mut out, "cause", &plan.causes.iter().map(cause).collect::<Vec<_>>(), capabilities);
-    for cause in plan.causes.iter().take(SHOWN) {
-        buckets(&mut out, &format!("variant of {}", clean(&cause.id)), &variants(plan, cause), capabilities);
+    let causes = planned_rows(plan, known);
+    if known.is_empty() {
+        let to_bucket = |cause: &CauseRow| Bucket {
+            value: format!("{}  {}", cause.id, cause.summary),
+            count: cause.count.cast_signed(),
+        };
+        buckets(&mut out, "cause", &Vec::from_iter(causes.iter().map(to_bucket)), capabilities);
+    } else if !causes.is_empty() {
+        let _ = write!(out, "\nBy cause\n{}", cause_table(&causes, |_| Vec::new(), now, capabilities.words));
+    }
+    for cause in causes.iter().take(SHOWN) {
+        let name = format!("variant of {}", clean(&cause.id));
+        buckets(&mut out, &name, &variant_buckets(plan, cause), capabilities);
     }
     out.extend(error_text_hint(replay));
     if let Some(found) = &plan.histogram {
         histogram(&mut out, found, capabilities);
     }
-    findings(&mut out, &plan.findings, operation);
+    if !plan.findings.is_empty() {
+        out.push_str("\nFindings\n");
+        finding_lines(&mut out, &plan.findings, operation);
+    }
     out
 }
 
@@ -288,7 +307,7 @@ fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan, words: BrokerW
     }
 }
 
-fn row(out: &mut String, name: &str, text: &str) {
+pub(super) fn row(out: &mut String, name: &str, text: &str) {
     let _ = writeln!(out, "{:<14}{text}", name);
 }
 
@@ -340,11 +359,7 @@ pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket], c
     }
 }
 
-fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
-    if found.is_empty() {
-        return;
-    }
-    out.push_str("\nFindings\n");
+pub(super) fn finding_lines(out: &mut String, found: &[Finding], operation: ReplayOperation) {
     let mut sorted: Vec<&Finding> = found.iter().collect();
     sorted.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     for finding in sorted {
@@ -418,7 +433,7 @@ pub(super) fn warnings(replay: &DlqReplay) -> impl Iterator<Item = String> {
     findings.filter(|finding| finding.severity == Severity::Warning).map(|finding| clean(&finding.message))
 }
 
-/// The phase with its reason, such as `Paused: 12 of the last 50 came back`.
+/// The phase with its reason, such as `Paused: 12 of the last 50 failed again`.
 pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
     clean(&replay.describe_phase())
 }
@@ -456,9 +471,13 @@ pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress, wo
     text
 }
 
+pub(super) fn result_line(ended: &ReplaySummary) -> String {
+    format!("{}: {}\n", ended.result, lines(&ended.message))
+}
+
 /// The result of a replay.
 pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: BrokerWords) -> String {
-    let mut out = format!("{}: {}\n", ended.result, lines(&ended.message));
+    let mut out = result_line(ended);
     let figures = result_figures(replay, ended, number, words);
     if figures.is_empty() {
         return out;

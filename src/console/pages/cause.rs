@@ -102,7 +102,7 @@ fn surveyed(search: &QueueSearch, notes: &ShownNotes<'_>) -> Markup {
     let survey = pipeline.and_then(|pipeline| pipeline.status.as_ref()?.dead_letters.as_ref());
     let cause = survey.and_then(|survey| survey.causes.iter().find(|cause| cause.id == search.filter.cause));
     html! { @if let Some(cause) = cause { section.card {
-        h2 { "The operator's last survey" }
+        h2 { "The operator's last scan" }
         (lists::surveyed_causes(search, std::slice::from_ref(cause), notes))
     } } }
 }

@@ -14,6 +14,7 @@ use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, badge, command, counted, facts, phase_badge, seconds};
 use super::planned_messages::PlannedSection;
 use super::replay::ReplayPageQuery;
+use super::replay_causes::{NewFailures, planned_causes};
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
@@ -61,6 +62,7 @@ pub(in crate::console) async fn show(
         state.examples.as_deref().map(|examples| edit::examples(examples, words)).unwrap_or_default();
     let listing = state.listing.clone().filter(|_| state.stage == Planned);
     let planned = listing.map_or(PlannedSection::Absent, PlannedSection::Listed);
+    let new_failures = new_failures(&console, &replay, parts).await;
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
@@ -76,17 +78,33 @@ pub(in crate::console) async fn show(
         } }
         div #progress .stack data-live {
             @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in parts { (progress(part, words)) } }
+            @for failures in &new_failures { (failures.render(&queue_path, words)) }
         }
+        div #planned-causes .stack data-live { @for (part, causes) in parts.iter().zip(&state.causes) {
+            @if let Some(plan) = part.plan() { (planned_causes(plan, causes, words)) }
+        } }
         div #edit data-live { (edit::section(spec.edit(), &examples)) }
         div #plan .columns data-live { @for part in parts { (sections::plan(part, capabilities)) } (sections::request(&replay.request, words)) }
     };
     let refresh = match state.stage {
-        Ended(_) => PageRefresh::Never,
+        Ended(_) if !new_failures.iter().any(|failures| failures.is_reading) => PageRefresh::Never,
         Planned if !replay.cancel.is_cancelled() => PageRefresh::Normal,
         _ => PageRefresh::Fast,
     };
     Ok(PageLayout { title: &title, parents: &[(queue, &queue_path)], has_history: false, refresh }
         .render(&content))
+}
+
+/// Empty until all parts have ended, because they need the queue.
+async fn new_failures(console: &Console, replay: &ConsoleReplay, parts: &[DlqReplay]) -> Vec<NewFailures> {
+    if !replay.has_ended() {
+        return Vec::new();
+    }
+    let name = replay.request.spec.pipeline_ref.name.clone();
+    let Ok(queue) = console.queue(replay.vhost.clone(), name, &MessageFilter::default()).await else {
+        return Vec::new();
+    };
+    parts.iter().map(|part| NewFailures::find(console, &queue.source, part)).collect()
 }
 
 fn title(ConsoleReplay { request, .. }: &ConsoleReplay) -> String {

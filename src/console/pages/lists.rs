@@ -20,7 +20,7 @@ const PAGE_SIZE: usize = 20;
 /// The maximum number of variants and body traits in the row of a cause.
 const MAX_SUBGROUPS: usize = 4;
 /// The longest error in a table, in characters.
-const MAX_ERROR: usize = 200;
+pub(super) const MAX_ERROR: usize = 200;
 
 /// A pattern whose variable parts are marked.
 pub(super) fn pattern(text: &str) -> Markup {

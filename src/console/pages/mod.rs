@@ -31,6 +31,7 @@ mod planned_messages;
 pub(super) mod queue;
 mod recovery;
 pub(super) mod replay;
+mod replay_causes;
 mod replay_sections;
 mod rest;
 pub(super) mod restore;

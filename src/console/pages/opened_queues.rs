@@ -6,11 +6,10 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use jiff::Timestamp;
-use redrive_replay::cause::row::CauseRow;
 
+use super::replay_causes::cause_rows;
 use crate::actions::overview::{CauseLine, CauseList, DataAge, DeadLetterOverview, MAX_CAUSES, urgency};
 use crate::api::timestamp;
-use crate::console::index::{MessageRow, seen_period};
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
 
@@ -34,11 +33,9 @@ pub(super) async fn follow(console: &Console, overview: &DeadLetterOverview) -> 
 fn cause_list(progress: &ScanProgress, depth: Option<i64>, now: Timestamp) -> Option<CauseList> {
     let index = progress.index.as_ref()?;
     let messages = index.rows.len() as u64;
-    let mut by_cause = BTreeMap::<&str, Vec<&MessageRow>>::new();
-    index.rows.iter().for_each(|row| by_cause.entry(&row.cause).or_default().push(row));
-    let mut causes = Vec::from_iter(by_cause.into_iter().filter_map(|(id, rows)| {
-        let row = CauseRow::new(id, index.cause(id)?, rows.len() as u64, seen_period(rows.into_iter()));
-        Some(CauseLine::new(row, messages, progress.activity(&[id], now)))
+    let mut causes = Vec::from_iter(cause_rows(index, index.rows.iter()).into_iter().map(|row| {
+        let activity = progress.activity(&[&row.id], now);
+        CauseLine::new(row, messages, activity)
     }));
     causes.sort_by_key(urgency);
     causes.truncate(MAX_CAUSES);

@@ -15,7 +15,7 @@ use redrive_topology::routes::notes::list_names;
 
 use super::activity::{RETRYING, first_seen, last_seen, new_mark};
 use super::charts::depth_trend;
-use super::lists::pattern;
+use super::lists::{MAX_ERROR, pattern};
 use super::opened_queues::OpenedCauses;
 use super::parts::{badge, command, counted, number, plain_text, readiness};
 use super::recovery;
@@ -28,8 +28,6 @@ use crate::console::state::Console;
 
 /// The number of causes in a row, unless more than these still fail.
 const SHOWN_CAUSES: usize = 3;
-/// The longest error text, in characters.
-const MAX_TEXT: usize = 200;
 
 /// A dead-letter queue, with or without a pipeline.
 pub(super) struct ShownDlq<'a> {
@@ -177,7 +175,7 @@ impl<'a> ShownDlq<'a> {
             span {
                 a href={ (self.path) "/causes/" (row.id) } { (row.summary) } (new_mark(*activity))
                 span.error.preview { @match &row.text {
-                    Some(text) => { (pattern(truncate(text, MAX_TEXT))) }
+                    Some(text) => { (pattern(truncate(text, MAX_ERROR))) }
                     None => { "cause " (row.id) }
                 } }
             }

@@ -97,7 +97,7 @@ impl PlannedSection {
 }
 
 /// The list shows which messages match the request, so the user must see all data that the request reads.
-async fn permitted_queue(console: &Console, replay: &DlqReplay) -> Result<QueueSource, PageError> {
+pub(super) async fn permitted_queue(console: &Console, replay: &DlqReplay) -> Result<QueueSource, PageError> {
     let spec = &replay.spec;
     let namespace = replay.namespace().unwrap_or_default();
     let source = console.pipeline_queue(&namespace, &spec.pipeline_ref.name, spec.from()).await?;

@@ -10,7 +10,8 @@ use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
 use super::parts::{NO_REQUESTER, badge, command, counted, link_button, operation_badge, replay_phase};
-use super::planned_messages::PlannedSection;
+use super::planned_messages::{PlannedSection, permitted_queue};
+use super::replay_causes::{NewFailures, known_causes, planned_causes};
 use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
 use crate::actions::approve::{Approver, approvable, approve, has_unmapped_requester, review};
 use crate::actions::cluster::Connected;
@@ -76,31 +77,47 @@ pub(in crate::console) async fn show(
     };
     let (preview, is_reading) = Box::pin(edit_preview(&console, &cluster, &replay, capabilities.words)).await;
     let planned = Box::pin(PlannedSection::of_replay(&console, &replay)).await;
+    let (causes, new_failures) = Box::pin(causes(&console, &replay, capabilities.words)).await;
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit().is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
             (sections::progress(&replay, capabilities.words))
+            (new_failures.render(&pipeline_path, capabilities.words))
             (sections::difference(&replay, query.shown, capabilities.words))
             (deletion_warning(&replay, capabilities))
             (messages_link(&replay, &pipeline_path, capabilities.words))
         }
         div #planned data-live { (planned.render(&pipeline_path, &queue_filter(&replay), capabilities.words)) }
         div #controls data-live { (buttons) }
+        div #planned-causes data-live { (causes) }
         div #edit data-live { (edit::section(replay.spec.edit(), &preview)) }
         div #plan .columns data-live { (sections::request(&replay, capabilities.words)) (sections::plan(&replay, capabilities)) }
         div #approval data-live { (approval) }
         div #records data-live { (sections::records(&replay, &flags, capabilities).await?) }
     };
-    let is_moving = !matches!(replay.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
-        && !is_held(&replay);
-    let refresh = match (is_open, is_moving) {
-        _ if is_reading || matches!(planned, PlannedSection::Reading) => PageRefresh::Fast,
-        (false, _) => PageRefresh::Never,
-        (true, true) => PageRefresh::Fast,
-        (true, false) => PageRefresh::Normal,
-    };
+    let is_reading = is_reading || new_failures.is_reading || matches!(planned, PlannedSection::Reading);
+    let refresh = if is_reading { PageRefresh::Fast } else { refresh(&replay) };
     Ok(PageLayout { title: &name, parents: &[(pipeline, &pipeline_path)], has_history: true, refresh }
         .render(&content))
+}
+
+fn refresh(replay: &DlqReplay) -> PageRefresh {
+    match replay.phase() {
+        _ if replay.summary().is_some() => PageRefresh::Never,
+        Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled) => PageRefresh::Normal,
+        _ if is_held(replay) => PageRefresh::Normal,
+        _ => PageRefresh::Fast,
+    }
+}
+
+/// The causes of the plan, and those of the messages that have failed again.
+async fn causes(console: &Console, replay: &DlqReplay, words: BrokerWords) -> (Markup, NewFailures) {
+    let Some(plan) = replay.plan() else { return Default::default() };
+    let Ok(source) = permitted_queue(console, replay).await else {
+        return (planned_causes(plan, &[], words), NewFailures::default());
+    };
+    let planned = planned_causes(plan, &known_causes(console, &source), words);
+    (planned, NewFailures::find(console, &source, replay))
 }
 
 /// The examples of an edit, and whether they are still being read.

@@ -252,10 +252,6 @@ pub(super) fn plan(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
                 ("Selected", (!plan.is_uncounted()).then(|| html! { b { @if plan.has_unseen_messages() { "at least " } (number(plan.matching)) } " of " (counted(plan.in_queue, words.message)) " in the " (words.queue) small { (scope(replay, plan, words)) } })),
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),
-                ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div {
-                    (number(cause.count)) " " (cause.summary) " " code { (cause.id) }
-                    @for variant in plan.variants_of(&cause.id) { small { (number(variant.count)) " " (variant.description()) " " code { (variant.id) } } }
-                } } })),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
                 ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() || capabilities.has_leased_reads { "at least " } @else { "about " } (duration) })),
                 ("Hash", Some(html! { code title=(plan.hash) { (truncate(&plan.hash, 12)) } })),

@@ -128,7 +128,7 @@ async fn scan(
     let needs_caution =
         decision::requested(pipeline).is_none() && !pipeline.spec.broker.capabilities().has_free_reads;
     if queue.and_then(|queue| queue.consumers) > Some(0) && needs_caution {
-        let why = "the queue has consumers, whose messages a survey would delay: set deadLetter.survey to true to read it anyway";
+        let why = "the queue has consumers, whose messages a scan would delay: set deadLetter.survey to true to read it anyway";
         return Err(ScanError::Unsafe(why.to_owned()));
     }
     let bytes = dlq.size().await?;

@@ -47,7 +47,7 @@ impl FinalCheck {
         self.unfinished.min(self.moved.saturating_sub(self.returned.at_least()))
     }
 
-    /// "None came back" needs finished messages, a complete count, and exits that all lead to the counted queues.
+    /// "None failed again" needs finished messages, a complete count, and exits that all lead to the counted queues.
     pub(in crate::replay_worker) fn add_to(
         &self,
         reached: ProgressOutcome,
@@ -57,9 +57,9 @@ impl FinalCheck {
         let waited = span(self.waited);
         let ended = match (self.returned.at_least(), self.returned.gap()) {
             (1.., _) => self.add_returned(reached, is_uncertain, words),
-            (0, Some(why)) => with(reached, &format!("whether some came back is unknown: {why}")),
+            (0, Some(why)) => with(reached, &format!("whether some failed again is unknown: {why}")),
             (0, None) if is_uncertain => with(reached, &format!("no failure was seen within {waited}")),
-            (0, None) => with(reached, &format!("none came back within {waited}")),
+            (0, None) => with(reached, &format!("none failed again within {waited}")),
         };
         let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown(words)];
         let ended = clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause));
@@ -92,7 +92,7 @@ impl FinalCheck {
         let may_be_more = returned < self.moved && (is_uncertain || self.returned.gap().is_some());
         let bound = if may_be_more { "at least " } else { "" };
         let text = format!(
-            "{bound}{returned} of {} moved {messages} came back",
+            "{bound}{returned} of {} moved {messages} failed again",
             self.moved.max(returned),
             messages = words.messages
         );
@@ -134,11 +134,11 @@ mod tests {
     }
 
     #[rstest]
-    #[case(Count::Complete(0), UnverifiedExits::default(), "Completed: moved; none came back within 10s")]
+    #[case(Count::Complete(0), UnverifiedExits::default(), "Completed: moved; none failed again within 10s")]
     #[case(
         Count::unknown("unread"),
         UnverifiedExits::default(),
-        "Completed: moved; whether some came back is unknown: unread"
+        "Completed: moved; whether some failed again is unknown: unread"
     )]
     #[case(
         Count::Complete(0),
@@ -148,9 +148,9 @@ mod tests {
     #[case(
         Count::Complete(2),
         UnverifiedExits::default(),
-        "MessagesReturned: 2 of 5 moved messages came back"
+        "MessagesReturned: 2 of 5 moved messages failed again"
     )]
-    #[case(Count::Complete(2), dropped(), "MessagesReturned: at least 2 of 5 moved messages came back")]
+    #[case(Count::Complete(2), dropped(), "MessagesReturned: at least 2 of 5 moved messages failed again")]
     #[case(Count::Complete(2).with_gap("unread"), UnverifiedExits::default(), "MessagesReturned: at least 2 of 5")]
     fn result_reports_returns_only_as_far_as_they_were_counted(
         #[case] returned: Count,

@@ -72,7 +72,7 @@ impl Worker {
         }
         (waited < guard.wait_for_returns).then(|| {
             format!(
-                "waiting {} for {messages} that come back",
+                "waiting {} for {messages} that fail again",
                 span(guard.wait_for_returns),
                 messages = self.capabilities().words.messages
             )

@@ -118,7 +118,7 @@ impl WorkerGroup<'_> {
                         .zip(observed)
                         .for_each(|(total, one)| *total += one.returned.at_least());
                 }
-                Err(error) => tracing::warn!(%error, "the messages that came back can't be counted"),
+                Err(error) => tracing::warn!(%error, "the messages that failed again can't be counted"),
             }
         }
         workers.iter().zip(totals).for_each(|(worker, total)| worker.progress.raise_returned(total));
@@ -142,7 +142,7 @@ async fn count_returns(pending: &mut [&mut PendingCount<'_>]) -> Option<()> {
                 Err(ScanError::Cancelled) => return None,
                 Err(error) if can_pass(&error) && !first.is_past_deadline() => {
                     for worker in &workers {
-                        worker.report_waiting(format!("waiting to count those that came back: {error}"));
+                        worker.report_waiting(format!("waiting to count those that failed again: {error}"));
                     }
                     if first.is_over_within(RETRY_DELAY).await {
                         return None;
@@ -298,7 +298,9 @@ fn ended_before_count(
         reached.result == ReplayReason::Completed && *end == RequestedEnd::interruption();
     let text = match causes {
         Some(causes) => format!("{causes}; the replay was ended before the other results were known"),
-        None => "whether some came back is unknown: the replay was ended before they were counted".to_owned(),
+        None => {
+            "whether some failed again is unknown: the replay was ended before they were counted".to_owned()
+        }
     };
     let ended = with(ProgressOutcome { result: ReplayReason::CompletedWithFailures, ..reached }, &text);
     if is_only_interrupted { ProgressOutcome { result: end.reason, ..ended } } else { ended }

@@ -534,7 +534,7 @@ impl Driver {
                 Ok(observed)
             };
             let log =
-                |error: &ScanError| tracing::warn!(%error, "the messages that came back can't be counted");
+                |error: &ScanError| tracing::warn!(%error, "the messages that failed again can't be counted");
             count.await.inspect_err(log).ok()
         };
         // No session has the number 0.

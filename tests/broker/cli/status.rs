@@ -137,7 +137,7 @@ async fn add_old_failure(v: &Vhost) {
 fn inspect_shows(v: &Vhost, text: &str) -> bool {
     let amqp = v.version.variable("AMQP_URI");
     let address = format!("amqp://{}", amqp.rsplit_once('@').unwrap().1);
-    run(v, &["inspect", "--queue", "orders.dlq", "--amqp", &address]).out.contains(text)
+    run(v, &["inspect", "--queue", "orders.dlq", "--amqp", &address, "-o", "json"]).out.contains(text)
 }
 
 #[rstest]
@@ -152,11 +152,11 @@ async fn no_cause_ends_in_a_queue_at_its_limit_in_bytes(#[values(Classic, Quorum
             v.queue("orders.dlq", kind, [limit, overflow]).await;
         }
         add_old_failure(&v).await;
-        eventually("the cause has ended", async || inspect_shows(&v, ", ended ")).await;
+        eventually("the cause has ended", async || inspect_shows(&v, r#""activity": "Ended""#)).await;
         for _ in 0..4 {
             add_old_failure(&v).await;
         }
-        assert!(inspect_shows(&v, "unknown whether it has ended"));
+        assert!(inspect_shows(&v, r#""activity": "Unknown""#));
     })
     .await;
 }
@@ -170,9 +170,10 @@ async fn no_cause_ends_while_a_retry_queue_of_the_application_has_messages() {
         v.queue("orders.wait", Classic, [exchange(), to("orders"), ("x-message-ttl", 600_000.into())]).await;
         v.queue("orders.dlq", Classic, []).await;
         add_old_failure(&v).await;
-        eventually("the cause has ended", async || inspect_shows(&v, ", ended ")).await;
+        eventually("the cause has ended", async || inspect_shows(&v, r#""activity": "Ended""#)).await;
         v.publish("", "orders.wait").await;
-        assert!(inspect_shows(&v, "unknown whether it has ended"));
+        assert!(inspect_shows(&v, r#""retrying": 1"#));
+        assert!(inspect_shows(&v, r#""activity": "Unknown""#));
     })
     .await;
 }

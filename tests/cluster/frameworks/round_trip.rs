@@ -99,7 +99,7 @@ async fn replayed_messages_get_fresh_retries_and_are_kept_until_they_succeed(#[c
 
     let result = replay(&world, "too-early", &pipeline, &cause, setup).await;
     until_failed(&world, &broken, setup, 2).await;
-    assert_returns(&result, "5 of 5 moved messages came back", setup);
+    assert_returns(&result, "5 of 5 moved messages failed again", setup);
     assert_eq!(inspect(&world, &pipeline, setup).await, cause, "the same failure has the same cause");
     broken.stop();
 
@@ -113,7 +113,7 @@ async fn replayed_messages_get_fresh_retries_and_are_kept_until_they_succeed(#[c
         if repaired.deliveries() == once { Ok(()) } else { Err(repaired.said()) }
     })
     .await;
-    assert_returns(&result, "none came back", setup);
+    assert_returns(&result, "none failed again", setup);
     repaired.stop();
     world.leave().await;
 }
@@ -182,9 +182,9 @@ async fn replay(world: &World, name: &str, pipeline: &str, cause: &str, setup: S
 
 fn assert_returns(result: &str, wanted: &str, setup: Setup) {
     let wanted = match wanted {
-        _ if setup.polls => "whether some came back is unknown: the target has no consumer",
+        _ if setup.polls => "whether some failed again is unknown: the target has no consumer",
         // A consumer without a dead-letter exchange publishes its failed messages itself.
-        "none came back" if result.contains("has no dead-letter exchange") => "no failure was seen",
+        "none failed again" if result.contains("has no dead-letter exchange") => "no failure was seen",
         wanted => wanted,
     };
     assert!(result.contains(wanted), "{result}");

@@ -17,7 +17,7 @@ pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &im
     let cancel_when_paused = async {
         let why = replay.wait_for(|progress| progress.next_test.is_some()).await.message.unwrap();
         // After an incomplete read, the count is an upper bound.
-        assert!(why.contains("came back") || why.contains("have failed again"), "{why}");
+        assert!(why.contains("failed again") || why.contains("have failed again"), "{why}");
         replay.cancel();
     };
     let outcome = replay.finish_while(cancel_when_paused).await;

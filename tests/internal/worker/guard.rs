@@ -23,7 +23,7 @@ async fn failing_consumer_stops_a_replay_at_the_default_pace_after_three_tests()
     let mut moved_before_tests = 0;
 
     let watch = async {
-        assert!(replay.wait_for_pause().await.contains("came back"));
+        assert!(replay.wait_for_pause().await.contains("failed again"));
         moved_before_tests = replay.progress().replayed;
     };
     let outcome = replay.finish_while(watch).await;

@@ -24,7 +24,7 @@ async fn acknowledged_messages_are_reported_as_none_came_back() {
     let outcome = TestReplay::plan(&fixture, waiting_for_returns()).await.finish().await;
 
     assert_eq!(outcome.result, ReplayReason::Completed);
-    assert!(outcome.message.contains("none came back within 1m"), "{}", outcome.message);
+    assert!(outcome.message.contains("none failed again within 1m"), "{}", outcome.message);
 }
 
 #[tokio::test(start_paused = true)]
@@ -155,5 +155,5 @@ async fn cancellation_of_the_wait_reports_the_failures_so_far() {
     };
     let outcome = replay.finish_while(cancel).await;
 
-    assert!(outcome.message.contains("failed again by cause: 3 rejected"), "{}", outcome.message);
+    assert!(outcome.message.contains("causes: 3 rejected"), "{}", outcome.message);
 }

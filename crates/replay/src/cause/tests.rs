@@ -5,12 +5,42 @@ use rstest::rstest;
 use super::*;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::FrameworkTable;
-use crate::message::Properties;
+use crate::message::{HeaderValue, Properties};
 
 fn failed(text: &str, trace: &str) -> Message {
     let headers = [("x-error-type", "Failed"), ("x-error-message", text), ("x-error-stack", trace)];
     let headers = Some(headers.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect());
     Message { properties: Properties { headers, ..Properties::default() }, ..Message::default() }
+}
+
+#[rstest]
+#[case::retried(&[("orders.retry.0", "expired", 130), ("orders", "rejected", 100)], 100)]
+#[case::retried_by_a_copy(&[("orders.retry.0", "expired", 130)], 130)]
+#[case::delayed_before_its_first_attempt(&[("orders", "rejected", 100), ("later", "expired", 40)], 100)]
+#[case::headers_of_an_earlier_message(&[("orders", "rejected", 100), ("carts", "rejected", 40)], 100)]
+#[case::not_retried(&[], 900)]
+fn cause_is_first_seen_at_its_first_own_failure(#[case] deaths: &[(&str, &str, u64)], #[case] first: u64) {
+    const START: u64 = 1_800_000_000;
+    let to_entry = |(queue, reason, time): &(&str, &str, u64)| {
+        let time = HeaderValue::Timestamp(START + time);
+        let fields = [("queue", (*queue).into()), ("reason", (*reason).into()), ("time", time)];
+        HeaderValue::Table(fields.map(|(name, value)| (name.to_owned(), value)).into())
+    };
+    let mut message = failed("'currency'", "");
+    message.properties.headers.as_mut().unwrap().extend([
+        ("x-death".to_owned(), HeaderValue::Array(deaths.iter().map(to_entry).collect())),
+        ("x-error-time".to_owned(), HeaderValue::Timestamp(START + 900)),
+    ]);
+    let queues = PipelineQueues {
+        work_queue: Some("orders".to_owned()),
+        retry_queues: vec!["orders.retry.0".to_owned()],
+        ..PipelineQueues::default()
+    };
+    let mut statistics = CauseStatistics::default();
+    statistics.add(CauseValues::of(&message, &queues), &[]);
+    let summary = statistics.largest(1, &[]).0.remove(0);
+    assert_eq!(summary.times, Some((START + first, START + 900)));
+    assert_eq!(statistics.dead_letter_times(&[summary.id]), Some((START + 900, START + 900)));
 }
 
 fn variant(message: &Message) -> CauseVariant {

@@ -51,6 +51,11 @@ pub mod header {
     pub const RESTORED_BY: &str = "x-redrive-restored-by";
 }
 
+/// The replay that has last moved a message, as `namespace/name`.
+pub fn last_replay(message: &Message) -> Option<&str> {
+    message.properties.header(header::REQUEST)?.as_text()
+}
+
 /// Headers that would route a copy to further queues, and the counters of the queue that the message was in.
 pub(crate) const DELIVERY_HEADERS: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
 

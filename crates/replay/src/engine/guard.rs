@@ -174,7 +174,7 @@ impl GuardStateMachine {
     pub(super) fn pause(&self) -> Option<String> {
         match &self.state {
             GuardState::Counting { subject: CountSubject::Sample, .. } => {
-                Some(format!("the replay counts the {} that came back", self.words.messages))
+                Some(format!("the replay counts the {} that failed again", self.words.messages))
             }
             GuardState::Waiting { why, .. } => Some(why.clone()),
             _ => None,
@@ -182,7 +182,7 @@ impl GuardStateMachine {
     }
 
     pub(super) fn restore_pause(&mut self, PendingTest { at, returned }: PendingTest, now: Duration) {
-        let why = format!("too many of the moved {} came back", self.words.messages);
+        let why = format!("too many of the moved {} failed again", self.words.messages);
         self.state = GuardState::Waiting { until: at.as_duration().unsigned_abs(), why };
         self.count_since = now;
         self.total_returned = returned;
@@ -485,7 +485,7 @@ impl GuardStateMachine {
         };
         let why = match self.is_estimate {
             true => format!("up to {failed} of the last {size} {} have failed again", words.messages),
-            false => format!("{failed} of the last {size} {} came back", words.messages),
+            false => format!("{failed} of the last {size} {} failed again", words.messages),
         };
         self.failed_tests = 0;
         self.wait_for_test(format!("{why}, the limit is {} %", guard.stop_on_return_percent), guard, now);
@@ -513,7 +513,7 @@ impl GuardStateMachine {
         let tested = pass.counts.acked;
         let why = match self.is_estimate {
             true => format!("up to {tested} test {} have failed again", words.messages),
-            false => format!("{so_far}{returned} of {tested} test {} came back", words.messages),
+            false => format!("{so_far}{returned} of {tested} test {} failed again", words.messages),
         };
         if self.failed_tests < guard.canary.tries {
             self.wait_for_test(why, guard, now);

@@ -184,7 +184,7 @@ impl DeliveryLimit {
             Some(sender) => format!(", including the deliveries in the queue {sender:?}"),
             None if count < deliveries - reserve => return None,
             None if reader.is_periodic => format!(
-                ", and some have at most {reserve} left (too few for the repeated reads of surveys, recovery and \
+                ", and some have at most {reserve} left (too few for the repeated reads of scans, recovery and \
                  adaptive pace)"
             ),
             None => format!(", and some have at most {reserve} left"),

@@ -39,7 +39,7 @@ impl ReadFacts {
         let advice = if self.has_other_consumers {
             "a read would keep its consumers from making room: stop them first"
         } else if reader.is_periodic {
-            "surveys, recovery and adaptive pace need room in it: replay at a fixed rate, or discard messages"
+            "scans, recovery and adaptive pace need room in it: replay at a fixed rate, or discard messages"
         } else {
             return None;
         };
@@ -57,7 +57,7 @@ impl<'a> ReadVhost<'a> {
             "no policy raises a limit in its arguments, so empty it in time, or route dead letters to a queue without a limit",
         );
         Some(format!(
-            "the queue {queue:?} {DROPS_HEAD}, and surveys and recovery stop near its limit: {remedy}"
+            "the queue {queue:?} {DROPS_HEAD}, and scans and recovery stop near its limit: {remedy}"
         ))
     }
 }

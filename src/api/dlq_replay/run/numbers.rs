@@ -92,7 +92,7 @@ impl DlqReplaySpec {
         let returns = min_returns.unwrap_or(10.min(sample));
         if returns > sample {
             let message = format!(
-                "{returns} of the last {sample} can never come back: write at most {sample}, or a larger {}",
+                "{returns} of the last {sample} can never fail again: write at most {sample}, or a larger {}",
                 names.name(NamedSetting::SAMPLE)
             );
             add(found, "guard.minReturns", message);

@@ -221,7 +221,11 @@ const PROBLEMS: [(&str, &str, &str); 18] = [
         "{}",
         "spec.pace.ramp.every: 0s is too short for a step",
     ),
-    ("guard: {sample: 5, minReturns: 6}", "{}", "spec.guard.minReturns: 6 of the last 5 can never come back"),
+    (
+        "guard: {sample: 5, minReturns: 6}",
+        "{}",
+        "spec.guard.minReturns: 6 of the last 5 can never fail again",
+    ),
     ("pace: {window: 0}", "{}", "spec.pace.window: 0 is out of range: write 1 to 10000"),
     ("maxReplaysPerMessage: -1", "{}", "spec.maxReplaysPerMessage: -1 is out of range: write 1 to 100"),
     ("select: {limit: 0}", "{}", "spec.select.limit: 0 is out of range: write 1 or more"),

@@ -1,20 +1,19 @@
-//! The questions about the ledger, the start time and unknown facts. A script answers them with flags.
+//! The questions about the ledger and unknown facts. A script answers them with flags.
 
 use std::path::{Path, PathBuf};
 
 use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::names::shell_word;
 
-use crate::actions::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
-use crate::api::{DlqReplaySpec, Selection, Time};
+use crate::actions::direct_replay::ledger::ONLY_THIS_MACHINE;
+use crate::api::DlqReplaySpec;
 use crate::brokers::interface::LedgerState;
 use crate::cli::CommandError;
-use crate::cli::confirm::{ask, confirm, read_answer, require_terminal};
+use crate::cli::confirm::{ask, confirm, require_terminal};
 use crate::cli::queue_access::ChosenQueue;
 use crate::cli::replay::ReplayArguments;
 use crate::cli::replay::error::ReplayStartError;
-use crate::cli::replay::selection::failure_time;
-use crate::cli::replay::text::{clean, wrap};
+use crate::cli::replay::text::clean;
 
 pub(super) const NEEDS_UNKNOWN_FLAG: &str =
     "the plan has warnings about facts that are unknown: resolve them, or add --allow-unknown-settings";
@@ -23,11 +22,11 @@ fn may_ask(arguments: &ReplayArguments) -> bool {
     !arguments.yes && !arguments.dry_run && require_terminal().is_ok()
 }
 
-/// Settles where the replay is recorded and from when it selects. Returns why it must not start.
+/// Settles where the replay is recorded. Returns why it must not start.
 pub(super) async fn ask_before_plan(
     arguments: &ReplayArguments,
     chosen: &mut ChosenQueue,
-    spec: &mut DlqReplaySpec,
+    spec: &DlqReplaySpec,
 ) -> Result<Option<String>, CommandError> {
     let Some(mut ledger) = chosen.broker.client().storage().ledger(&chosen.queue.name).await? else {
         return Ok(None);
@@ -60,9 +59,6 @@ pub(super) async fn ask_before_plan(
             ledger.name
         )));
     }
-    if needs_start_time(&*chosen.broker.client(), &chosen.queue.name, spec).await? {
-        ask_start_time(arguments, spec)?;
-    }
     Ok(None)
 }
 
@@ -87,35 +83,6 @@ async fn switch_to_file(
     Ok(chosen.broker.client().storage().ledger(&chosen.queue.name).await?.unwrap_or_default())
 }
 
-fn ask_start_time(arguments: &ReplayArguments, spec: &mut DlqReplaySpec) -> Result<(), CommandError> {
-    let reason = NO_HISTORY;
-    if !may_ask(arguments) {
-        eprintln!("note: {reason} To set a start time, add --failed-after or --newer-than.");
-        return Ok(());
-    }
-    eprint!("{}", wrap(reason));
-    loop {
-        let answer = read_answer("Start time, such as 6h or 2026-11-29T22:00:00Z [all]:")?;
-        let answer = answer.ok_or(ReplayStartError::NotConfirmed(spec.operation(), BrokerKind::Kafka))?;
-        if let Some(select) = with_start_time(spec.select.clone().unwrap_or_default(), &answer) {
-            spec.select = Some(select);
-            return Ok(());
-        }
-        eprintln!("Write an age, a time with its UTC offset, or all.");
-    }
-}
-
-/// `None` for an invalid answer.
-fn with_start_time(select: Selection, answer: &str) -> Option<Selection> {
-    if matches!(answer, "" | "all") {
-        return Some(select);
-    }
-    if let Ok(time) = failure_time(answer) {
-        return Some(Selection { failed_after: Some(Time(time)), ..select });
-    }
-    Some(Selection { newer_than: Some(answer.parse().ok()?), ..select })
-}
-
 pub(super) async fn confirm_unknown_facts(
     spec: &DlqReplaySpec,
     broker: BrokerKind,
@@ -124,18 +91,4 @@ pub(super) async fn confirm_unknown_facts(
         return Ok(());
     }
     Err(ReplayStartError::NotConfirmed(spec.operation(), broker).into())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn start_time_is_an_age_or_a_time_and_a_typo_never_selects_all() {
-        let parse = |answer| with_start_time(Selection::default(), answer);
-        assert_eq!(parse(""), Some(Selection::default()));
-        assert!(parse("6h").unwrap().newer_than.is_some());
-        assert!(parse("2026-11-29T22:00:00Z").unwrap().failed_after.is_some());
-        assert_eq!([parse("y"), parse("2026-11-29 22:00")], [None, None]);
-    }
 }

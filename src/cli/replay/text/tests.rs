@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::brokers::interface::Capabilities;
+use crate::cli::replay::short_text::{ReplayText, TextLength};
 
 /// Compares with a file below `tests/golden/replay`, or writes it.
 fn assert_golden(name: &str, found: &str) {
@@ -51,7 +52,13 @@ fn made() -> Value {
 }
 
 fn plan_of(replay: &DlqReplay) -> String {
-    plan_at(replay, replay.plan().unwrap(), "2026-11-30T01:12:30Z".parse().unwrap(), Capabilities::RABBITMQ)
+    plan_at(
+        replay,
+        replay.plan().unwrap(),
+        &[],
+        "2026-11-30T01:12:30Z".parse().unwrap(),
+        Capabilities::RABBITMQ,
+    )
 }
 
 #[test]
@@ -173,11 +180,11 @@ fn control_characters_from_a_producer_are_escaped() {
 fn phase_includes_the_condition_message() {
     assert_eq!(phase(&replay(json!({}), json!({}))), "waiting for the operator");
     let condition = json!([{
-        "type": "Succeeded", "status": "Unknown", "reason": "Paused", "message": "12 of the last 50 came back",
+        "type": "Succeeded", "status": "Unknown", "reason": "Paused", "message": "12 of the last 50 failed again",
         "lastTransitionTime": "2026-11-29T22:00:00Z",
     }]);
     let paused = replay(json!({}), json!({"conditions": condition}));
-    assert_eq!(phase(&paused), "Paused: 12 of the last 50 came back");
+    assert_eq!(phase(&paused), "Paused: 12 of the last 50 failed again");
 }
 
 #[test]
@@ -279,7 +286,14 @@ fn plans_list_the_variants_of_a_cause_and_account_for_all_its_messages() {
     ]);
     plan["variants"] = json!([{"id": "bbbbbbbbbb-dddddd", "innerType": "KeyError", "count": 21}]);
     let replay = replay(json!({}), json!({"plan": plan}));
-    for text in [plan_of(&replay), short_plan(&replay, replay.plan().unwrap(), Capabilities::RABBITMQ)] {
+    for text in [
+        plan_of(&replay),
+        ReplayText { length: TextLength::Short, ..ReplayText::default() }.plan(
+            &replay,
+            replay.plan().unwrap(),
+            Capabilities::RABBITMQ,
+        ),
+    ] {
         for part in
             ["21  bbbbbbbbbb-dddddd  KeyError", "9  other variants", "other variants", "See the error texts"]
         {

@@ -121,7 +121,7 @@ impl JointRun {
             WorkerGroup(&workers).count_returns_in(&first.task.plan.run.from, &first.supervision.ended);
         let observed = Box::pin(count).await;
         let observed = observed
-            .inspect_err(|error| tracing::warn!(%error, "the messages that came back can't be counted"));
+            .inspect_err(|error| tracing::warn!(%error, "the messages that failed again can't be counted"));
         let mut observed = observed.into_iter().flatten();
         for member in members {
             member.on_counted(observed.next());

@@ -99,7 +99,7 @@ impl Account {
         let says = |text: &str| output.contains(text);
         let has_failures =
             !(lost.is_empty() && self.returned.is_empty() && self.deliveries.failed.is_empty());
-        ensure!(!(says("none came back") && has_failures), "some messages have failed");
+        ensure!(!(says("none failed again") && has_failures), "some messages have failed");
         ensure!(
             !says("every selected message was moved") || self.stayed.is_empty(),
             "some messages have stayed"
@@ -115,7 +115,7 @@ impl Account {
             code == 6 || !output.contains("PreflightFailed"),
             "a refusal at the start does not exit with 6"
         );
-        let counts = Regex::new(r"(at least )?(\d+) of (\d+) moved messages came back").unwrap();
+        let counts = Regex::new(r"(at least )?(\d+) of (\d+) moved messages failed again").unwrap();
         if let Some(found) = counts.captures(output) {
             let [returned, moved] = [2, 3].map(|group| found[group].parse::<usize>().unwrap());
             let is_true =

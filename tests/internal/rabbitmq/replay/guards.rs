@@ -13,7 +13,7 @@ use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, que
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, eventually, in_vhost, throughout};
 
-/// A work queue whose rejected messages come back to the dead-letter queue.
+/// A work queue whose rejected messages fail again to the dead-letter queue.
 async fn failing_work(vhost: &Vhost) {
     vhost.queue(DLQ, QueueType::Quorum, [("x-delivery-limit", (-1i64).into())]).await;
     let arguments = [("x-dead-letter-exchange", "".into()), ("x-dead-letter-routing-key", DLQ.into())];
@@ -58,14 +58,14 @@ async fn returned_messages_pause_the_replay_and_a_failed_canary_stops_it(
         worker
             .shows(
                 "a pause",
-                |report| matches!(&report.activity, Activity::Paused(why) if why.contains("came back")),
+                |report| matches!(&report.activity, Activity::Paused(why) if why.contains("failed again")),
             )
             .await;
         let moved = worker.counts().replayed;
         assert!(moved <= 60, "within the sample and one batch: {moved}");
         let (outcome, counts) = worker.finishes().await;
         let ReplayOutcome::Stopped(why) = outcome else { panic!("{outcome:?}") };
-        assert!(why.contains("test messages came back, after 1 test: "), "{why}");
+        assert!(why.contains("test messages failed again, after 1 test: "), "{why}");
         assert!(counts.replayed <= 65, "{counts:?}");
         nothing_held(&vhost, DLQ, 1_000).await;
         consumer.close(200, "OK".into()).await.unwrap();
@@ -88,7 +88,7 @@ async fn successful_canary_resumes_the_replay(#[values(V43, V40)] version: Versi
         worker
             .shows(
                 "a pause",
-                |report| matches!(&report.activity, Activity::Paused(why) if why.contains("came back")),
+                |report| matches!(&report.activity, Activity::Paused(why) if why.contains("failed again")),
             )
             .await;
         // The fix is rolled out: nothing fails any more.

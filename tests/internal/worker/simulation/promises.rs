@@ -159,7 +159,7 @@ fn result_claims_only_what_consumers_have_done(
         returned == run.record.failed
             && run.progress.replayed - returned - unknown <= run.record.handled
             && says(ERROR_TYPE) == (returned > 0)
-            && (!says("none came back") || run.record.handled == run.progress.replayed)
+            && (!says("none failed again") || run.record.handled == run.progress.replayed)
             && run.outcome.result != ReplayReason::CompletedWithFailures
     });
 }

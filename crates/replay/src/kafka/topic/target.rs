@@ -253,7 +253,7 @@ impl TopicTarget {
     }
 
     fn check_order(records: &OutgoingRecords) -> Option<PreflightFinding> {
-        let message = "replayed records arrive after newer records with the same key: check that the consumer does not overwrite newer data";
+        let message = "replayed records can overwrite newer data with their key";
         let has_keys = records.has_key_without_partition || records.highest_partition.is_some();
         has_keys.then(|| PreflightFinding::warning("KeyOrder", message.to_owned()))
     }

@@ -168,7 +168,7 @@ impl ConsumerTarget {
             return Some(PreflightFinding::error("ReturnsUnseen", message));
         }
         let message = format!(
-            "the consumer {:?} redelivers without limit, so only terminated messages come back: set its max_deliver",
+            "the consumer {:?} redelivers without limit, so only terminated messages fail again: set its max_deliver",
             self.name.consumer()
         );
         is_unlimited.then(|| PreflightFinding::warning("UnlimitedDeliveries", message))

@@ -41,7 +41,7 @@ impl ReturnCauses {
         }));
         let others = self.uncounted + causes.iter().skip(MAX_NAMED).map(|(_, count)| **count).sum::<u64>();
         parts.extend((others > 0).then(|| format!("{others} with other causes")));
-        (!parts.is_empty()).then(|| format!("failed again by cause: {}", parts.join(", ")))
+        (!parts.is_empty()).then(|| format!("causes: {}", parts.join(", ")))
     }
 }
 
@@ -58,7 +58,7 @@ mod tests {
             causes.add(Cause::Error { error_type, pattern: Some("private".to_owned()) }, count);
         }
         let text = causes.describe().unwrap();
-        assert!(text.starts_with("failed again by cause: 5 Error5 ("), "{text}");
+        assert!(text.starts_with("causes: 5 Error5 ("), "{text}");
         assert!(text.ends_with("), 3 with other causes") && !text.contains("private"), "{text}");
     }
 }

@@ -169,12 +169,12 @@ fn lost_session_repeats_the_test() {
     let mut replay = guarded(LeasedQueue { fails: Some(|_| true), ..queue(100, 0) });
     replay.run_until(LeasedReplay::has_sent_test);
     replay.events.push_back(EngineEvent::Lost);
-    assert_eq!(run_until_paused(&mut replay), "5 of 5 test messages came back");
+    assert_eq!(run_until_paused(&mut replay), "5 of 5 test messages failed again");
     assert_eq!(replay.moved(), 10);
 }
 
 #[rstest]
-#[case(false, "5 of 5 test messages came back, after 3 tests")]
+#[case(false, "5 of 5 test messages failed again, after 3 tests")]
 #[case::returns_are_behind_their_group(true, "up to 5 test messages have failed again, after 3 tests")]
 fn broken_consumer_gets_only_test_messages(#[case] is_one_group: bool, #[case] wanted: &str) {
     let mut replay = guarded(LeasedQueue { is_one_group, fails: Some(|_| true), ..queue(100, 0) });
@@ -223,7 +223,7 @@ fn failures_after_the_test_pause_the_run(
         ..queue(3_000, 0)
     });
     let why = run_until_paused(&mut replay);
-    assert!(why.contains("of the last 50 messages came back"), "{why}");
+    assert!(why.contains("of the last 50 messages failed again"), "{why}");
     assert!(replay.moved() < most, "{}", replay.moved());
     assert_eq!(replay.scans, scans);
 }
@@ -261,7 +261,7 @@ fn pause_splits_no_group(#[values(false, true)] delivers_returns_first: bool, #[
     replay.queue.delivers_returns_first = delivers_returns_first;
     replay.queue.fails = Some(|publish| publish > 200);
     let why = run_until_paused(&mut replay);
-    assert!(why.contains("of the last 50 messages came back"), "{why}");
+    assert!(why.contains("of the last 50 messages failed again"), "{why}");
     assert_eq!(replay.moved() % size as u64, 0);
 
     replay.queue.fails = None;
@@ -282,7 +282,7 @@ fn test_of_groups_waits_while_they_fail_batch_after_batch(#[values(10, 20)] fail
     replay.queue.is_consumer_stopped = false;
 
     match failures {
-        20 => assert_eq!(run_until_paused(&mut replay), "at least 20 of 100 test messages came back"),
+        20 => assert_eq!(run_until_paused(&mut replay), "at least 20 of 100 test messages failed again"),
         _ => assert_eq!(replay.finish(), ReplayOutcome::Completed),
     }
 }

@@ -15,7 +15,7 @@ const BATCH: u32 = 10;
 
 fn pause(run: &Run) -> Option<String> {
     match run.engine.activity(run.now) {
-        Activity::Paused(why) if why.contains("came back, the limit") => Some(why),
+        Activity::Paused(why) if why.contains("failed again, the limit") => Some(why),
         _ => None,
     }
 }

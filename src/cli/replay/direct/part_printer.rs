@@ -1,0 +1,146 @@
+//! Prints the progress and the result of each part of a replay without a cluster.
+
+use super::joint_progress::JointProgress;
+use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
+use crate::actions::direct_replay::{DirectReplay, PartObserver, request_name};
+use crate::actions::readable_queue::ReadableQueue;
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
+use crate::cli::print;
+use crate::cli::replay::follow::Screen;
+use crate::cli::replay::short_text::{ReplayText, TextLength};
+use crate::cli::replay::{Ending, ReplayArguments, text};
+
+pub(super) struct PartPrinter<'a> {
+    arguments: &'a ReplayArguments,
+    direct: &'a DirectReplay,
+    queue: &'a ReadableQueue,
+    screen: Option<Screen>,
+    /// Set while parts move together.
+    joint: Option<JointProgress>,
+    /// Whether a part has passed the checks at its start.
+    pub(super) has_started: bool,
+    /// The target and the result of each part that has not completed.
+    pub(super) incomplete: Vec<String>,
+    /// The names of the parts whose messages have failed again.
+    pub(super) with_failures: Vec<String>,
+}
+
+impl<'a> PartPrinter<'a> {
+    pub(super) fn new(
+        arguments: &'a ReplayArguments,
+        direct: &'a DirectReplay,
+        queue: &'a ReadableQueue,
+    ) -> Self {
+        Self {
+            arguments,
+            direct,
+            queue,
+            screen: None,
+            joint: None,
+            has_started: false,
+            incomplete: Vec::new(),
+            with_failures: Vec::new(),
+        }
+    }
+
+    fn note_result(&mut self, index: usize, result: ReplayReason) {
+        let words = self.direct.capabilities().words;
+        let plan = self.direct.parts[index].replay.plan().filter(|_| result != ReplayReason::Completed);
+        self.incomplete.extend(plan.map(|plan| format!("{} ({result})", text::routes(plan, words))));
+    }
+
+    fn begin_part(&mut self, index: usize) {
+        let words = self.direct.capabilities().words;
+        self.screen = None;
+        self.joint = None;
+        if let Some(plan) = self.direct.parts[index].replay.plan().filter(|_| self.direct.parts.len() > 1) {
+            print(&format!("\nTo {}\n", text::routes(plan, words)));
+        }
+    }
+}
+
+impl PartObserver for PartPrinter<'_> {
+    fn on_skipped(&mut self, index: usize) {
+        let words = self.direct.capabilities().words;
+        self.begin_part(index);
+        self.note_result(index, ReplayReason::Cancelled);
+        print(&format!(
+            "Not started: its {messages} stay in the {queue}\n",
+            queue = words.queue,
+            messages = words.messages
+        ));
+    }
+
+    fn on_joint_start(&mut self, indexes: &[usize]) {
+        let capabilities = self.direct.capabilities();
+        eprintln!("\nReplaying to {} work {}", indexes.len(), capabilities.words.queues);
+        let joint = JointProgress::new(
+            indexes.iter().map(|index| (*index, self.direct.parts[*index].replay.clone())),
+        );
+        self.screen = Some(self.arguments.screen(&joint.to_replay(), capabilities));
+        self.joint = Some(joint);
+    }
+
+    fn on_start(&mut self, index: usize) {
+        self.begin_part(index);
+        self.screen =
+            Some(self.arguments.screen(&self.direct.parts[index].replay, self.direct.capabilities()));
+    }
+
+    fn on_progress(&mut self, index: usize, replay: &DlqReplay) {
+        let sum = self.joint.as_mut().map(|joint| {
+            joint.update(index, replay.clone());
+            joint.to_replay()
+        });
+        let replay = sum.as_ref().unwrap_or(replay);
+        if let Some(screen) = &mut self.screen {
+            screen.show(replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
+        }
+    }
+
+    fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
+        let capabilities = self.direct.capabilities();
+        let words = capabilities.words;
+        self.screen = None;
+        self.note_result(index, summary.result);
+        self.has_started |= Ending::of(summary.result) != Ending::Refused;
+        self.with_failures.extend((summary.returned > Some(0)).then(|| request_name(replay)));
+        let shown = ReplayText { length: self.arguments.text_length(), ..ReplayText::default() };
+        print(&text::wrap_for(&std::io::stdout(), shown.result(replay, &summary, words)));
+        if capabilities.has_ledger && replay.spec.operation() == ReplayOperation::Discard {
+            print(&text::wrap(DISCARD_ERASES_NOTHING));
+        }
+        if let Some(archive) = self.direct.parts[index].kept_archive() {
+            let file = archive.to_string_lossy();
+            if summary.returned.is_some_and(|count| count > 0) {
+                print(&format!(
+                    "The originals are in {}.\nThe {} that failed again are already back: a restore would duplicate them.\n",
+                    text::clean(&file),
+                    words.messages
+                ));
+                return;
+            }
+            let restore =
+                self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);
+            print(&match shown.length {
+                TextLength::Brief => "To restore the originals:\n".to_owned(),
+                TextLength::Short | TextLength::Whole => format!(
+                    "The originals are in {}. To put them back into the {}:\n",
+                    text::clean(&file),
+                    words.queue
+                ),
+            });
+            print(&restore.to_block());
+        } else if !self.arguments.direct.no_archive {
+            eprintln!(
+                "{}",
+                format!(
+                    "The archive is not kept, because the command has removed none of its {messages} from the {queue}.",
+                    queue = words.queue,
+                    messages = words.messages
+                )
+            );
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! The plan and the result of a replay for the user who has requested it. `--details` shows them whole.
+
+use jiff::Timestamp;
+use redrive_replay::cause::row::CauseRow;
+use redrive_replay::words::BrokerWords;
+
+use super::text::{self, clean, number, row};
+use crate::actions::cause_rows::planned_rows;
+use crate::actions::replay_result::result_figures;
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, Finding, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason};
+use crate::brokers::interface::Capabilities;
+use crate::cli::cause_cells::cause_table;
+
+const MAX_CAUSES: usize = 3;
+
+/// Findings that need no decision.
+const ROUTINE_CHECKS: [&str; 3] = ["ConsumerTimeout", "NoErrorTypes", "TargetGroup"];
+/// The times of the causes show the same.
+const STILL_FAILING_CHECK: &str = "StillFailing";
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum TextLength {
+    #[default]
+    Whole,
+    /// Keeps all counts on lines of their own, which scripts read.
+    Short,
+    /// For a terminal. It repeats nothing that the user has typed.
+    Brief,
+}
+
+/// How a command prints plans and results.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ReplayText {
+    pub(super) length: TextLength,
+    /// The texts and times of the causes, as far as the command has read them.
+    pub(super) causes: Vec<CauseRow>,
+    /// Whether the plan may repeat what another tool has replayed.
+    pub(super) lacks_start_time: bool,
+}
+
+impl ReplayText {
+    pub(super) fn plan(&self, replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+        let mut out = match self.length {
+            TextLength::Whole => return text::plan_with_causes(replay, plan, &self.causes, capabilities),
+            TextLength::Brief if is_ordinary(replay, plan) => brief_overview(replay, plan, capabilities),
+            TextLength::Brief | TextLength::Short => text::overview(replay, plan, capabilities),
+        };
+        if self.lacks_start_time {
+            row(&mut out, "Start time", "none (--newer-than): may repeat another tool's replays");
+        }
+        let rows = planned_rows(plan, &self.causes);
+        let shown = &rows[..rows.len().min(MAX_CAUSES)];
+        if !shown.is_empty() {
+            out.push('\n');
+            out += &cause_table(shown, |row| text::variants(plan, row), Timestamp::now(), capabilities.words);
+        }
+        if rows.len() > MAX_CAUSES {
+            out += &format!("and {} more: add --details\n", rows.len() - MAX_CAUSES);
+        }
+        if self.causes.is_empty() {
+            out.extend(text::error_text_hint(replay));
+        }
+        let shows_times =
+            self.length == TextLength::Brief && rows.iter().all(|row| row.period.last_seen.is_some());
+        let is_relevant = |finding: &&Finding| match finding.check.as_str() {
+            STILL_FAILING_CHECK => !shows_times || rows.len() > MAX_CAUSES,
+            check => !ROUTINE_CHECKS.contains(&check),
+        };
+        let findings = Vec::from_iter(plan.findings.iter().filter(is_relevant).cloned());
+        if !findings.is_empty() {
+            out.push('\n');
+            text::finding_lines(&mut out, &findings, replay.spec.operation());
+        }
+        out
+    }
+
+    /// The figures are left out if they only repeat the plan.
+    pub(super) fn result(&self, replay: &DlqReplay, summary: &ReplaySummary, words: BrokerWords) -> String {
+        let is_limited = summary.stayed_because.iter().all(|stayed| stayed.reason == StayReason::AboveLimit);
+        let planned_figures = if is_limited && !summary.stayed_because.is_empty() { 3 } else { 2 };
+        let is_as_planned = summary.result == ReplayReason::Completed
+            && result_figures(replay, summary, number, words).len() == planned_figures;
+        match self.length {
+            TextLength::Brief if is_as_planned => text::result_line(summary),
+            _ => text::summary(replay, summary, words),
+        }
+    }
+}
+
+/// The causes of the messages that have failed again. Empty without rows.
+pub(super) fn describe_new_failures(rows: &[CauseRow], words: BrokerWords) -> String {
+    if rows.is_empty() {
+        return String::new();
+    }
+    let shown = &rows[..rows.len().min(text::SHOWN)];
+    format!("\nFailed again\n{}", cause_table(shown, |_| Vec::new(), Timestamp::now(), words))
+}
+
+/// Whether it returns counted, unchanged dead letters to their work queue.
+fn is_ordinary(replay: &DlqReplay, plan: &ReplayPlan) -> bool {
+    let spec = &replay.spec;
+    spec.from() == (ReplayFrom::DeadLetter {})
+        && spec.to() == (ReplayTo::WorkQueue {})
+        && spec.edit().is_none()
+        && !plan.is_uncounted()
+        && !plan.has_unseen_messages()
+}
+
+fn brief_overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+    let mut out = String::new();
+    if let Some(name) = replay.metadata.name.as_ref().filter(|_| replay.metadata.namespace.is_some()) {
+        row(&mut out, "Replay", &clean(name));
+    }
+    let most = text::most(replay, plan);
+    let limit = if most < plan.matching { format!(", limited to {}", number(most)) } else { String::new() };
+    row(&mut out, "Selected", &format!("{} of {}{limit}", number(plan.matching), number(plan.in_queue)));
+    row(&mut out, "Reaches", &text::routes(plan, capabilities.words));
+    text::duration_row(&mut out, replay, plan, capabilities);
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use redrive_replay::cause::row::SeenPeriod;
+    use serde_json::json;
+
+    use super::*;
+
+    fn finished_replay() -> DlqReplay {
+        let finding = |severity, check| json!({"severity": severity, "check": check, "message": check});
+        let plan = json!({
+            "hash": "h", "made": "2026-11-29T22:00:00Z", "inSource": 2903, "matching": 20, "routeCount": 1,
+            "routes": ["orders.queue"], "collidingIds": 0, "expectedDuration": "2s",
+            "causes": [{"id": "kcrcrnbcxg", "summary": "KeyError", "count": 20}],
+            "findings": [finding("Warning", "StillFailing"), finding("Info", "TargetGroup"), finding("Warning", "KeyOrder")],
+        });
+        let summary = json!({
+            "result": "Completed", "message": "every selected message was moved", "finished": "2026-11-29T22:00:00Z",
+            "matched": 20, "replayed": 20, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
+        });
+        serde_json::from_value(json!({
+            "metadata": {"namespace": "shop", "name": "fix"},
+            "spec": {"pipelineRef": {"name": "orders"}, "justification": "the fix is deployed"},
+            "status": {"plan": plan, "summary": summary},
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn brief_text_has_the_causes_and_only_the_findings_that_they_do_not_show() {
+        let now = Timestamp::now().as_second().unsigned_abs();
+        let cause = CauseRow {
+            id: "kcrcrnbcxg".to_owned(),
+            summary: "KeyError".to_owned(),
+            text: Some("'currency'\u{1b}".to_owned()),
+            count: 96,
+            period: SeenPeriod::new(Some((now - 3_060, now - 120)), true),
+        };
+        let brief = ReplayText { length: TextLength::Brief, causes: vec![cause], lacks_start_time: false };
+        let replay = finished_replay();
+        let plan = brief.plan(&replay, replay.plan().unwrap(), Capabilities::RABBITMQ);
+        let result = brief.result(&replay, replay.summary().unwrap(), Capabilities::RABBITMQ.words);
+        expect_test::expect![[r#""#]].assert_eq(&(plan + &result));
+    }
+
+    #[test]
+    fn brief_plan_without_the_times_of_its_causes_warns_of_recent_failures() {
+        let brief = ReplayText { length: TextLength::Brief, ..ReplayText::default() };
+        let replay = finished_replay();
+        assert!(brief.plan(&replay, replay.plan().unwrap(), Capabilities::RABBITMQ).contains("StillFailing"));
+    }
+}

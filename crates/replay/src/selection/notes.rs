@@ -56,7 +56,7 @@ impl SelectionNotes {
             warn(
                 "IdNotFound",
                 format!(
-                    "some ids match no {message} that was read: check their spelling, and whether they were replayed or discarded already ({ids})"
+                    "some ids match no {message} that was read: check their spelling, or see whether they were replayed or discarded already with `redrive inspect --message-id ID` ({ids})"
                 ),
             );
         }

@@ -14,6 +14,7 @@ use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::framework;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::inspection::export::ExportRules;
+use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::{SearchGaps, SearchMatch, TextSearch};
 use redrive_replay::message::body::schema;
 use redrive_replay::message::fingerprint::Fingerprint;
@@ -192,7 +193,8 @@ impl InspectionCounter {
         if let Some(search) = self.request.search.as_ref().filter(|_| self.report.shown() == 0) {
             return self.queue.key_advice(search);
         }
-        let location = self.queue.key.as_ref()?;
+        // Many topics have no keys, and the user has not asked for them.
+        let location = self.queue.key.as_ref().filter(|key| **key != KeyLocation::RecordKey)?;
         let samples = &self.report.oldest;
         if samples.is_empty() || samples.iter().any(|sample| sample.key.is_some()) {
             return None;

@@ -133,7 +133,10 @@ impl ReadableQueue {
             pipeline: Some(Arc::new(pipeline.clone())),
             queues: pipeline.spec.to_queues(&checked),
             frameworks: pipeline.frameworks(),
-            key: pipeline.spec.message_key.as_ref().map(MessageKey::to_location),
+            key: KeyLocation::or_default(
+                pipeline.spec.message_key.as_ref().map(MessageKey::to_location),
+                pipeline.spec.broker.capabilities(),
+            ),
             headers: policy.shown_headers(),
             allows_bodies: policy.allow_body,
             lacks_body_right: false,
@@ -186,6 +189,12 @@ impl ReadableQueue {
             self.key.as_ref().filter(|key| !key.is_visible(&self.export_rules(), &self.frameworks))?;
         let remedy = match location {
             KeyLocation::Body(_) => self.body_remedy("set replayPolicy.allowBody"),
+            KeyLocation::RecordKey => {
+                return Some(format!(
+                    "Record keys are hidden: {}.",
+                    self.body_remedy("set replayPolicy.allowBody")
+                ));
+            }
             KeyLocation::Header(_) => "list it in replayPolicy.visibleHeaders",
         };
         Some(format!("The key {} is hidden: {remedy}.", location.name()))

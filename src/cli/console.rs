@@ -184,13 +184,14 @@ fn broker_source(
         .then(create_state_directory)
         .transpose()
         .map_err(ConsoleCommandError::CurrentDirectory)?;
+    let key = KeyLocation::or_default(arguments.message_key.clone(), broker.endpoint.capabilities());
     Ok(ConsoleSource::Broker {
         broker: broker.into(),
         only_queue,
         allows_unknown,
         trace_url: arguments.trace_url.clone(),
         frameworks: FrameworkFile::table(arguments.framework_headers.as_ref()),
-        key: arguments.message_key.clone(),
+        key,
         replays: directory.map(|directory| ConsoleReplays::new(directory, Box::new(restore), report)),
     })
 }

@@ -176,7 +176,7 @@ impl QueueAccess {
         }
         if pipeline.is_none() {
             queue.frameworks = FrameworkFile::table(self.framework_headers.as_ref());
-            queue.key.clone_from(&self.message_key);
+            queue.key = KeyLocation::or_default(self.message_key.clone(), capabilities);
         }
         queue.reader.allows_unknown |= self.allow_unknown_settings;
         ChosenQueue::prepare(queue, broker, pipeline, self.lift_delivery_limit).await

@@ -395,7 +395,7 @@ async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, Comman
     let mut queue = ReadableQueue::without_pipeline(vhost, name);
     queue.reader.allows_unknown = direct.allow_unknown_settings;
     queue.frameworks = FrameworkFile::table(direct.framework_headers.as_ref());
-    queue.key.clone_from(&direct.message_key);
+    queue.key = KeyLocation::or_default(direct.message_key.clone(), broker.endpoint.capabilities());
     request_read(&mut queue, &broker);
     offer_to_lift(&queue, &broker, direct.lift_delivery_limit).await?;
     Ok(ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline: None })

@@ -17,6 +17,8 @@ use crate::cli::{CommandError, print};
 
 /// With this width of the error, a row with a UUID fits 100 columns.
 const ERROR_COLUMNS: usize = 32;
+/// The longest id that is listed in addition to a key. A record's position fits, and tells equal keys apart.
+const ID_COLUMNS: usize = 16;
 
 /// Prints the messages of a small plan that has not started, or why the user can't see them.
 ///
@@ -67,8 +69,12 @@ pub(super) fn describe_listing(listing: &PlanListing, words: BrokerWords) -> Str
 fn to_row(message: &ListedMessage) -> [String; 3] {
     // The end of a qualified type tells more than its package.
     let error = clean(message.error.rsplit('.').find(|part| !part.is_empty()).unwrap_or_default());
+    let mut name = message.name().unwrap_or("without an id").to_owned();
+    if let Some(id) = message.id.as_ref().filter(|id| message.key.is_some() && id.len() <= ID_COLUMNS) {
+        name += &format!("  {id}");
+    }
     [
-        format!("  {}", clean(message.name().unwrap_or("without an id"))),
+        format!("  {}", clean(&name)),
         message.fingerprint.to_string(),
         console::truncate_str(&error, ERROR_COLUMNS, "…").into_owned(),
     ]

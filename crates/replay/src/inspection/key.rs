@@ -6,6 +6,8 @@ mod tests;
 use std::fmt;
 use std::str::FromStr;
 
+use crate::capabilities::Capabilities;
+use crate::dead_letter::broker_rules::record_key;
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::FailureContext;
 use crate::edit::is_managed_header;
@@ -21,6 +23,7 @@ use crate::payload::Payload;
 const MAX_LOCATION_BYTES: usize = 127;
 /// A longer value is no key. A shortened one could name another message.
 const MAX_KEY_BYTES: usize = 128;
+const RECORD_KEY_NAME: &str = "key";
 
 pub const INVALID_KEY_POINTER: &str =
     "write a JSON Pointer of at most 127 bytes, such as /orderId or /order/id";
@@ -31,6 +34,8 @@ pub enum KeyLocation {
     /// A JSON Pointer into the payload.
     Body(String),
     Header(String),
+    /// The key of a record in a log. It is hidden wherever the body is.
+    RecordKey,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -50,9 +55,14 @@ pub enum KeyLocationError {
 pub struct WantedKey<'a>(&'a str);
 
 impl KeyLocation {
+    /// The location that the user has `named`, or else the broker's own key.
+    pub fn or_default(named: Option<Self>, broker: Capabilities) -> Option<Self> {
+        named.or(broker.has_ledger.then_some(Self::RecordKey))
+    }
+
     /// The same rules as in the CRD.
     pub fn validate(&self) -> Result<(), KeyLocationError> {
-        let (Self::Body(text) | Self::Header(text)) = self;
+        let (Self::Body(text) | Self::Header(text)) = self else { return Ok(()) };
         let is_name = (1..=MAX_LOCATION_BYTES).contains(&text.len()) && !text.contains(char::is_control);
         match self {
             Self::Body(_)
@@ -70,6 +80,7 @@ impl KeyLocation {
     pub fn name(&self) -> String {
         match self {
             Self::Header(name) => name.clone(),
+            Self::RecordKey => RECORD_KEY_NAME.to_owned(),
             Self::Body(pointer) => pointer_names(pointer)
                 .last()
                 .filter(|name| name.parse::<usize>().is_err())
@@ -84,7 +95,10 @@ impl KeyLocation {
 
     /// `None` unless the search is `NAME=VALUE` with this key's name, in any case, or with its pointer.
     pub fn parse_search<'a>(&self, search: &'a str) -> Option<WantedKey<'a>> {
-        let (Self::Body(location) | Self::Header(location)) = self;
+        let location = match self {
+            Self::Body(location) | Self::Header(location) => location,
+            Self::RecordKey => RECORD_KEY_NAME,
+        };
         [&self.name(), location].into_iter().find_map(|name| {
             search.get(..name.len()).filter(|start| start.eq_ignore_ascii_case(name))?;
             let value = search[name.len()..].trim_start().strip_prefix('=')?;
@@ -94,7 +108,7 @@ impl KeyLocation {
 
     pub fn is_visible(&self, rules: &ExportRules, frameworks: &FrameworkTable) -> bool {
         match self {
-            Self::Body(_) => rules.with_bodies,
+            Self::Body(_) | Self::RecordKey => rules.with_bodies,
             Self::Header(name) => {
                 frameworks.is_failure_header(name)
                     || rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
@@ -113,9 +127,14 @@ impl KeyLocation {
         let is_visible = self.is_visible(rules, context.frameworks);
         let shows_body = rules.with_bodies && !context.has_unknown_queue(message);
         let key = match self {
-            Self::Body(_) if !is_visible => return Err(SearchGaps { hidden_bodies: 1, ..no_gaps }),
-            Self::Body(_) if !shows_body => return Err(SearchGaps { unclaimed_bodies: 1, ..no_gaps }),
+            Self::Body(_) | Self::RecordKey if !is_visible => {
+                return Err(SearchGaps { hidden_bodies: 1, ..no_gaps });
+            }
+            Self::Body(_) | Self::RecordKey if !shows_body => {
+                return Err(SearchGaps { unclaimed_bodies: 1, ..no_gaps });
+            }
             Self::Header(_) if !is_visible => return Err(SearchGaps { hidden_headers: 1, ..no_gaps }),
+            Self::RecordKey => read_record_key(&message.properties),
             Self::Body(pointer) => read_field(&Payload::open(message, context.frameworks), pointer),
             Self::Header(name) => {
                 // An error envelope can have the headers of its message in its body.
@@ -126,6 +145,12 @@ impl KeyLocation {
         key.filter(|key| (1..=MAX_KEY_BYTES).contains(&key.len()))
             .ok_or(SearchGaps { missing_keys: 1, ..no_gaps })
     }
+}
+
+/// A binary key, such as a serialized number, is no label.
+fn read_record_key(properties: &Properties) -> Option<String> {
+    let key = str::from_utf8(record_key(properties)?).ok()?;
+    (!key.contains(char::is_control)).then(|| key.to_owned())
 }
 
 fn read_header(properties: &Properties, name: &str) -> Option<String> {
@@ -178,6 +203,7 @@ impl fmt::Display for KeyLocation {
         match self {
             Self::Body(pointer) => formatter.write_str(pointer),
             Self::Header(name) => write!(formatter, "header:{name}"),
+            Self::RecordKey => formatter.write_str("the record's key"),
         }
     }
 }

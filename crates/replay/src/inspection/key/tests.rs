@@ -92,3 +92,19 @@ fn only_a_search_with_the_name_compares_keys(
 fn flag_gives_a_name_or_is_refused(#[case] flag: &str, #[case] name: Result<&str, KeyLocationError>) {
     assert_eq!(flag.parse::<KeyLocation>().map(|location| location.name()), name.map(str::to_owned));
 }
+
+#[test]
+fn record_key_is_the_default_on_a_log_and_is_hidden_with_the_body() {
+    let location = KeyLocation::or_default(None, Capabilities::KAFKA).unwrap();
+    let read = |key: &[u8], with_bodies| {
+        let record = crate::kafka::record::Record { key: Some(key.to_vec()), ..Default::default() };
+        let queues = PipelineQueues::default();
+        let rules = ExportRules { headers: None, with_bodies };
+        location.read(&record.into_message("dlt", "id"), FailureContext::built_in(&queues), &rules)
+    };
+    assert_eq!(location.label(&read(b"order-17", true).unwrap()), "key=order-17");
+    assert!(location.parse_search("key=order-17").is_some_and(|wanted| wanted.matches("order-17")));
+    assert_eq!(read(b"order-17", false).unwrap_err().hidden_bodies, 1);
+    assert_eq!(read(&17_u64.to_be_bytes(), true).unwrap_err().missing_keys, 1);
+    assert_eq!(KeyLocation::or_default(None, Capabilities::RABBITMQ), None);
+}

@@ -52,6 +52,8 @@ pub(crate) struct ExportSummary {
     pub(crate) redelivery_warning: Option<String>,
     pub(crate) omitted_headers: BTreeSet<String>,
     pub(crate) is_unlocked: bool,
+    /// Whether the read has included records that the ledger hides.
+    pub(crate) has_settled: bool,
     /// The parts of the omitted messages that the search could not read.
     pub(crate) search_gaps: SearchGaps,
     /// The fingerprints of the messages that a search has exported, up to the maximum that a selection can list.
@@ -80,6 +82,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()>> ExportOutput<W> {
 pub(crate) struct MessageExport<W> {
     selection: CompiledSelection,
     search: Option<TextSearch>,
+    /// The ids of the records to read even if the ledger hides them.
+    settled_ids: Vec<String>,
     queue: ReadableQueue,
     rules: ExportRules,
     fence: RunFence,
@@ -106,6 +110,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         Ok(Self {
             selection: selection.ok_or_else(invalid)?.with_frameworks(readable.frameworks.clone()),
             search: None,
+            settled_ids: Vec::new(),
             queue: readable.clone(),
             rules: readable.export_rules(),
             fence: RunFence { count: 0, time: Timestamp::now().as_millisecond().unsigned_abs() },
@@ -121,6 +126,10 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         Self { search, ..self }
     }
 
+    pub(crate) fn with_settled(self, settled_ids: Vec<String>) -> Self {
+        Self { settled_ids, ..self }
+    }
+
     /// Reads at most `scan_limit` messages. `stop` cancels the scan without reordering the queue.
     pub(crate) async fn run(
         mut self,
@@ -132,7 +141,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         self.selection.set_queues(self.queue.queues.clone());
         let is_unlocked = !open.has_lock();
         let output = self.output.clone();
-        let export = open.scan(scan_limit, stop, self).await;
+        let with_settled = open.with_settled(&self.settled_ids);
+        let export = with_settled.as_ref().unwrap_or(&open).scan(scan_limit, stop, self).await;
         open.close().await;
         let is_complete = export.is_ok();
         let flush = move || output.lock().flush(is_complete);
@@ -147,6 +157,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             counts,
             missing_fingerprints: selection.missing_fingerprints(),
             is_unlocked,
+            has_settled: with_settled.is_some(),
             warnings: selection
                 .warnings(BrokerWords::COMMON)
                 .into_iter()

@@ -1,10 +1,12 @@
-//! Checks an export, and appends its messages to a queue.
+//! Checks an export, and appends its messages to a queue. A record that its log still has is reopened instead.
 
 mod error;
 mod file;
+mod logged;
 mod messages;
 mod progress;
 mod room;
+mod single;
 pub(crate) mod upload;
 
 use std::collections::BTreeSet;
@@ -14,12 +16,13 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::error::RestoreError;
 pub(crate) use self::file::ExportFile;
+use self::logged::LoggedLines;
 use self::messages::RestoreTotals;
 pub(crate) use self::messages::{CheckedExport, ExportMessages};
 use self::progress::RestoreProgress;
 use self::room::RestoreTarget;
 use crate::api::AcceptedLoss;
-use crate::brokers::interface::{Broker, QueueLock, QueueWriteError, QueueWriter};
+use crate::brokers::interface::{Broker, QueueLock, QueueWriteError, QueueWriter, ReopenOutcome};
 
 const CONNECTION_NAME: &str = "redrive restore";
 
@@ -44,6 +47,7 @@ pub(crate) struct QueueRestore {
     messages: ExportMessages,
     writer: Box<dyn QueueWriter>,
     remaining: RestoreTotals,
+    logged: LoggedLines,
     progress: RestoreProgress,
 }
 
@@ -56,12 +60,20 @@ impl QueueRestore {
     ) -> Result<Self, RestoreError> {
         let writer = broker.open_writer(&messages.queue.vhost, &messages.queue.name, CONNECTION_NAME).await?;
         let progress = RestoreProgress::new(0, messages.from_line, skip_lines);
-        Ok(Self { broker, messages, writer, remaining: RestoreTotals::default(), progress })
+        Ok(Self {
+            broker,
+            messages,
+            writer,
+            remaining: RestoreTotals::default(),
+            logged: LoggedLines::default(),
+            progress,
+        })
     }
 
     /// Reads the whole file, and blocks meanwhile.
     pub(crate) fn check(&mut self) -> Result<CheckedExport, RestoreError> {
-        let checked = self.messages.check(&*self.writer, self.broker.capabilities())?;
+        let (checked, logged) = self.messages.check(&*self.writer, self.broker.capabilities())?;
+        self.logged = logged;
         self.remaining = checked.totals;
         self.progress.total = checked.totals.messages;
         Ok(checked)
@@ -70,6 +82,12 @@ impl QueueRestore {
     /// Publishes while holding the queue's lock. Messages that a reader holds don't count towards a length limit, so
     /// the broker would drop the oldest when the reader requeues them into a queue that the restore has filled.
     pub(crate) async fn publish(&mut self, context: &RestoreContext<'_>) -> Result<(), RestoreError> {
+        context.stop.run_until_cancelled(self.reopen()).await.ok_or(RestoreError::Interrupted)??;
+        (context.report)(RestoreEvent::Restored(self.progress.reopened));
+        if self.remaining.messages == 0 {
+            return Ok(());
+        }
+        self.writer.require_permission()?;
         let lock = self.messages.queue.lock(&*self.broker, CONNECTION_NAME, context.stop).await?;
         if !lock.is_taken() {
             (context.report)(RestoreEvent::Warning(UNLOCKED.to_owned()));
@@ -82,6 +100,26 @@ impl QueueRestore {
     pub(crate) async fn close(self) -> RestoreProgress {
         self.writer.close().await;
         self.progress
+    }
+
+    /// Leaves only the lines that need a copy.
+    async fn reopen(&mut self) -> Result<(), RestoreError> {
+        let LoggedLines { messages, lines } = std::mem::take(&mut self.logged);
+        let Some(topics) = self.broker.storage().topics().filter(|_| !messages.is_empty()) else {
+            return Ok(());
+        };
+        let user = self.messages.restored_by.as_deref().unwrap_or(self.writer.user());
+        let outcomes = topics.reopen(&self.messages.queue.name, &messages, user).await?;
+        for ((line, size), outcome) in lines.into_iter().zip(outcomes) {
+            match outcome {
+                ReopenOutcome::Reopened => self.progress.reopened += 1,
+                ReopenOutcome::AlreadyOpen => self.progress.already_open += 1,
+                ReopenOutcome::NeedsCopy => continue,
+            }
+            self.messages.skipped_lines.insert(line);
+            self.remaining.subtract(size);
+        }
+        Ok(())
     }
 
     async fn publish_all(
@@ -98,7 +136,7 @@ impl QueueRestore {
         }
         while self.remaining.messages > 0 {
             let result = self.publish_batch(&target, lock, context.stop).await;
-            (context.report)(RestoreEvent::Restored(self.progress.restored));
+            (context.report)(RestoreEvent::Restored(self.progress.reopened + self.progress.restored));
             result?;
         }
         Ok(())
@@ -123,7 +161,7 @@ impl QueueRestore {
             Some(QueueWriteError::LargeBody) => Err(RestoreError::LargeBody(self.progress.next_line)),
             Some(error) => Err(RestoreError::Write(error)),
             None => {
-                batch.messages.iter().for_each(|message| self.remaining.subtract(message));
+                batch.messages.iter().for_each(|message| self.remaining.subtract(RestoreTotals::of(message)));
                 Ok(())
             }
         }

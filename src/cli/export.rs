@@ -71,15 +71,20 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
     if select.reads_bodies() && !chosen.queue.allows_bodies {
         suggest_settings();
     }
-    let export =
-        MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.to_search());
+    let export = MessageExport::new(&chosen.queue, &select, write_line)?
+        .with_search(arguments.select.to_search())
+        .with_settled(select.message_ids.clone());
     let summary = export.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
     if matches!(summary, Err(ScanError::Unsafe(_))) {
         suggest_settings();
     }
     let summary = summary.map_err(|error| chosen.explain(error, &arguments.broker))?;
     eprintln!("{}: {}", clean(&chosen.queue.name), totals(&summary, chosen.capabilities()));
-    chosen.report_omissions(&arguments.broker).await;
+    if summary.has_settled {
+        eprintln!("note: --message-id also exports records that were replayed or discarded");
+    } else {
+        chosen.report_omissions(&arguments.broker).await;
+    }
     let collection = CollectionReport::read(&*chosen.broker.client(), &chosen.queue.name).await;
     for note in collection.iter().flat_map(|report| &report.notes).filter(|note| note.is_warning()) {
         eprintln!("warning: {}", clean(&note.text));

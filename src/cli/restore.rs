@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use indicatif::ProgressBar;
 use redrive_replay::inspection::export::ExportReader;
+use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
@@ -32,6 +33,8 @@ differ from their fingerprints. On RabbitMQ it waits for a replay or another
 reader of the queue. If you run it twice, the queue has each message twice. From
 the archive of a killed replay, it restores only the messages that the audit
 file lists.
+On Kafka a record that the topic still has is reopened in the ledger instead,
+so a second run changes nothing.
 SQS keeps the order only within FIFO groups.
 On NATS the messages go to the dead-letter queue of STREAM/CONSUMER.
 
@@ -69,6 +72,10 @@ pub(super) struct RestoreArguments {
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     skip_lines: Vec<u64>,
 
+    /// Restore only the first message with this fingerprint.
+    #[arg(long, value_name = "FINGERPRINT", conflicts_with_all = ["from_line", "skip_lines"])]
+    fingerprint: Option<Fingerprint>,
+
     /// Restore even if the queue can lose messages in this way. Can be repeated.
     #[arg(long, value_name = "RISK", value_delimiter = ',', ignore_case = true)]
     accept_loss: Vec<ExitArgument>,
@@ -95,11 +102,7 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
     {
         return Err(RestoreCommandError::AcceptsRejection.into());
     }
-    let name = if arguments.file == "-" { "standard input" } else { &arguments.file };
-    let mut file = ExportFile::open(&arguments.file)
-        .map_err(|source| RestoreCommandError::OpenFile { input: name.to_owned(), source })?;
-    let undeleted_lines =
-        arguments.unfinished.undeleted_lines(&mut file).map_err(RestoreCommandError::UnfinishedArchive)?;
+    let (file, undeleted_lines) = open_file(arguments)?;
     let (mut queue, broker, pipeline) =
         arguments.queue.find(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
     queue.on_wait = report_lock_wait;
@@ -112,8 +115,11 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
     let skip_lines = BTreeSet::from_iter(arguments.skip_lines.iter().copied());
     let messages = ExportMessages {
         file,
-        reader: ExportReader::new(arguments.from_line, arguments.allow_partial)
-            .allowing_edits(arguments.allow_edited),
+        reader: ExportReader::new(
+            arguments.from_line,
+            arguments.allow_partial || arguments.fingerprint.is_some(),
+        )
+        .allowing_edits(arguments.allow_edited),
         from_line: arguments.from_line,
         skipped_lines: skip_lines.iter().chain(undeleted_lines.iter().flatten()).copied().collect(),
         queue: target.clone(),
@@ -136,15 +142,31 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
     let progress = restore.close().await;
     match result {
         Ok(()) => Ok(print(&format!(
-            "{}: {total} of {total} {} restored\n",
+            "{}: {}\n",
             clean(&target.name),
-            chosen.capabilities().words.messages
+            progress.describe_end(chosen.capabilities().words)
         ))),
         Err(RestoreError::Write(QueueWriteError::Deleted)) => Err(RestoreCommandError::QueueDeleted.into()),
         Err(error) => {
             let progress = progress.describe_stop(chosen.capabilities().words);
             Err(RestoreCommandError::Stopped { source: Box::new(explain(error)), progress }.into())
         }
+    }
+}
+
+/// The file, and the lines of an unfinished archive that must be skipped.
+fn open_file(
+    arguments: &RestoreArguments,
+) -> Result<(ExportFile, Option<BTreeSet<u64>>), RestoreCommandError> {
+    let name = if arguments.file == "-" { "standard input" } else { &arguments.file };
+    let mut file = ExportFile::open(&arguments.file)
+        .map_err(|source| RestoreCommandError::OpenFile { input: name.to_owned(), source })?;
+    let undeleted_lines =
+        arguments.unfinished.undeleted_lines(&mut file).map_err(RestoreCommandError::UnfinishedArchive)?;
+    let Some(fingerprint) = arguments.fingerprint else { return Ok((file, undeleted_lines)) };
+    match file.select(fingerprint, &undeleted_lines.unwrap_or_default()) {
+        Ok(selected) => Ok((selected, None)),
+        Err(error) => Err(RestoreCommandError::CheckFile(Box::new(error))),
     }
 }
 

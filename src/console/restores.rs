@@ -61,6 +61,8 @@ pub(super) struct RestoreState {
     pub(super) may_have_published: bool,
     pub(super) warnings: Vec<String>,
     pub(super) approver: Option<String>,
+    /// The records that have needed no copy.
+    pub(super) ledger_note: Option<String>,
 }
 
 /// One of the first messages of a file.

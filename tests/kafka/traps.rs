@@ -48,7 +48,7 @@ async fn work_topic_that_only_a_healthy_group_reads_is_refused() {
 }
 
 #[tokio::test]
-async fn restore_does_not_bypass_the_checks_of_a_replay_and_warns_of_duplicates() {
+async fn restore_does_not_bypass_the_checks_of_a_replay_and_adds_no_duplicates() {
     let mut orders = Orders::create(&[]).await;
     let kafka = orders.kafka.clone();
     let events = kafka.name("events");
@@ -61,7 +61,8 @@ async fn restore_does_not_bypass_the_checks_of_a_replay_and_warns_of_duplicates(
     let export = orders.export();
     orders.replay(&["--limit=1"]).succeeds();
 
-    orders.run("restore", &[export]).succeeds().has("1 of 2 records: the original still waits");
+    orders.run("restore", &[export]).succeeds().has("1 reopened in the ledger, 1 already among");
+    assert_eq!(orders.bodies(&orders.dlt).await, ["a", "b"]);
 
     for (topic, wanted) in [(events, "several consumer groups"), (orders.topic.clone(), "is the work topic")]
     {
@@ -192,14 +193,15 @@ async fn replay_and_restore_give_an_old_record_the_current_time() {
     let began = days_ago(0);
     orders.kafka.produce(&orders.dlt, &[TestRecord { timestamp: days_ago(30), ..orders.failed("a") }]).await;
     let export = orders.export();
+    let old_time = orders.kafka.records(&orders.dlt).await[0].timestamp.unwrap().to_string();
 
     orders.replay(&[]).succeeds();
+    orders.kafka.delete_records(&orders.dlt, 0, 1).await;
     orders.run("restore", &[export]).succeeds();
 
     let replayed = orders.kafka.records(&orders.topic).await.remove(0);
-    let stored = orders.kafka.records(&orders.dlt).await;
-    let old_time = stored[0].timestamp.unwrap().to_string();
-    assert!(replayed.timestamp >= began && stored[1].timestamp >= began);
+    let restored = orders.kafka.records(&orders.dlt).await.remove(0);
+    assert!(replayed.timestamp >= began && restored.timestamp >= began);
     assert_eq!(replayed.last_header("x-redrive-origin-timestamp"), Some(old_time.as_bytes()));
 }
 
@@ -354,6 +356,7 @@ async fn restore_refuses_a_topic_that_would_lose_or_reject_its_records() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&[&"x".repeat(3_000)]).await;
     let export = orders.export();
+    orders.kafka.delete_records(&orders.dlt, 0, 1).await;
 
     for (setting, value, wanted) in [
         ("max.message.bytes", "4000", "max.message.bytes"),
@@ -364,5 +367,5 @@ async fn restore_refuses_a_topic_that_would_lose_or_reject_its_records() {
         orders.run("restore", &[export]).fails().has(wanted);
     }
 
-    assert_eq!(orders.kafka.records(&orders.dlt).await.len(), 1);
+    assert!(orders.kafka.records(&orders.dlt).await.is_empty());
 }

@@ -3,6 +3,7 @@
 use std::io;
 
 use redrive_replay::inspection::export::ExportLineError;
+use redrive_replay::message::fingerprint::Fingerprint;
 
 use crate::brokers::interface::{
     BrokerError, ContentRefusal, QueueWriteError, ScanError, UnpublishableMessage,
@@ -28,6 +29,8 @@ pub(crate) enum RestoreError {
     Incomplete(ExportLineError),
     #[error("the export has no message at or after line {0}")]
     Empty(u64),
+    #[error("the file has no message with the fingerprint {0}, or its replay has not removed that message")]
+    NoSuchFingerprint(Fingerprint),
     #[error("the file has become shorter")]
     Shortened,
     #[error("the vhost {vhost:?} has no queue {queue:?}")]

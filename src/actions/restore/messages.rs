@@ -5,16 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrive_replay::dead_letter::relocate;
 use redrive_replay::dead_letter::rewrite::header::RESTORED_BY;
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
+use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Properties, size};
+use redrive_replay::view::BrokerView;
 
 use super::error::RestoreError;
 use super::file::ExportFile;
+use super::logged::LoggedLines;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{AppendedMessage, Capabilities, QueueWriter};
+use crate::brokers::interface::{AppendedMessage, Capabilities, LoggedMessage, QueueWriter};
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
     64 bits, strings that are not UTF-8 become byte arrays, and a table whose only key is base64, timestamp or decimal \
     can become a value of that type";
+
+const WAITING_ORIGINAL: &str =
+    "the original still waits in this topic, so a replay would deliver the record twice";
 
 /// A batch ends at either limit.
 const BATCH_MESSAGES: usize = 100;
@@ -30,17 +36,22 @@ pub(crate) struct RestoreTotals {
 }
 
 impl RestoreTotals {
-    fn add(&mut self, message: &AppendedMessage) {
-        self.messages += 1;
-        self.body_bytes += message.body.len() as u64;
-        self.header_bytes += size::header_frame(&message.properties) as u64;
+    pub(super) fn of(message: &AppendedMessage) -> Self {
+        let header_bytes = size::header_frame(&message.properties) as u64;
+        Self { messages: 1, body_bytes: message.body.len() as u64, header_bytes }
+    }
+
+    fn add(&mut self, other: Self) {
+        self.messages += other.messages;
+        self.body_bytes += other.body_bytes;
+        self.header_bytes += other.header_bytes;
     }
 
     /// Saturates, because the file can change after its check.
-    pub(super) fn subtract(&mut self, message: &AppendedMessage) {
-        self.messages = self.messages.saturating_sub(1);
-        self.body_bytes = self.body_bytes.saturating_sub(message.body.len() as u64);
-        self.header_bytes = self.header_bytes.saturating_sub(size::header_frame(&message.properties) as u64);
+    pub(super) fn subtract(&mut self, other: Self) {
+        self.messages = self.messages.saturating_sub(other.messages);
+        self.body_bytes = self.body_bytes.saturating_sub(other.body_bytes);
+        self.header_bytes = self.header_bytes.saturating_sub(other.header_bytes);
     }
 }
 
@@ -61,6 +72,8 @@ pub(super) struct RestoreBatch {
 
 struct RestoredMessage {
     prepared: AppendedMessage,
+    /// Set for an unedited record of the queue's own log.
+    logged: Option<LoggedMessage>,
     line_bytes: usize,
     warnings: Vec<&'static str>,
 }
@@ -82,7 +95,8 @@ impl ExportMessages {
         &mut self,
         writer: &dyn QueueWriter,
         broker: Capabilities,
-    ) -> Result<CheckedExport, RestoreError> {
+    ) -> Result<(CheckedExport, LoggedLines), RestoreError> {
+        let mut logged = LoggedLines::default();
         let unused_reader = self.reader.clone();
         let mut checked = CheckedExport::default();
         self.file.seek_line(self.from_line)?;
@@ -94,7 +108,11 @@ impl ExportMessages {
             let loss = writer
                 .check_content(&message.prepared)
                 .map_err(|why| RestoreError::Unsendable(self.file.line, why))?;
-            checked.totals.add(&message.prepared);
+            let size = RestoreTotals::of(&message.prepared);
+            checked.totals.add(size);
+            if let Some(record) = message.logged {
+                logged.add(self.file.line, record, size);
+            }
             for warning in message.warnings.into_iter().chain(loss) {
                 *checked.warnings.entry(warning).or_default() += 1;
             }
@@ -105,7 +123,7 @@ impl ExportMessages {
         }
         self.file.seek_line(self.from_line)?;
         self.reader = unused_reader;
-        Ok(checked)
+        Ok((checked, logged))
     }
 
     /// At most `remaining` messages, so that lines which were appended after the check are not published.
@@ -136,6 +154,7 @@ impl ExportMessages {
             if self.skipped_lines.contains(&number) {
                 continue;
             }
+            let logged = self.to_logged(&line);
             if let Some(users) = &self.restored_by {
                 // Readers would ignore the record together with these headers.
                 self.queue.queues.remove_foreign_headers(&mut line.message);
@@ -151,11 +170,21 @@ impl ExportMessages {
             }
             let mut warnings = warnings(&line, &properties);
             warnings.extend(writer.warning(&line.message));
+            warnings.extend(
+                (logged.is_none() && writer.has_waiting_original(&line.message)).then_some(WAITING_ORIGINAL),
+            );
             writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
             let prepared = AppendedMessage { properties, body: line.message.body };
-            return Ok(Some(RestoredMessage { prepared, line_bytes: text.len(), warnings }));
+            return Ok(Some(RestoredMessage { prepared, logged, line_bytes: text.len(), warnings }));
         }
         Ok(None)
+    }
+
+    fn to_logged(&self, line: &ParsedExportLine) -> Option<LoggedMessage> {
+        let message = &line.message;
+        let (_, position) = BrokerView::of(&message.properties).log_position()?;
+        (message.routing_key == self.queue.name && line.integrity == LineIntegrity::Unchanged)
+            .then(|| LoggedMessage { id: position.to_string(), fingerprint: Fingerprint::of(message) })
     }
 }
 

@@ -10,6 +10,10 @@ pub(crate) struct RestoreProgress {
     pub(super) total: u64,
     /// The messages that the broker has confirmed.
     pub(crate) restored: u64,
+    /// The records that the ledger no longer hides.
+    pub(super) reopened: u64,
+    /// The records that were dead letters before the restore.
+    pub(super) already_open: u64,
     /// The first line that is not confirmed.
     pub(super) next_line: u64,
     /// The lines of `--skip-lines`, and those that the queue has accepted after it had refused an earlier one.
@@ -19,7 +23,15 @@ pub(crate) struct RestoreProgress {
 
 impl RestoreProgress {
     pub(super) fn new(total: u64, from_line: u64, skipped_lines: BTreeSet<u64>) -> Self {
-        Self { total, restored: 0, next_line: from_line, skipped_lines, lines_in_doubt: Vec::new() }
+        Self {
+            total,
+            restored: 0,
+            reopened: 0,
+            already_open: 0,
+            next_line: from_line,
+            skipped_lines,
+            lines_in_doubt: Vec::new(),
+        }
     }
 
     /// Records a batch. No batch may follow one with an unconfirmed message.
@@ -44,11 +56,30 @@ impl RestoreProgress {
         self.restored > 0 || !self.lines_in_doubt.is_empty()
     }
 
+    /// The result of a complete restore.
+    pub(crate) fn describe_end(&self, words: BrokerWords) -> String {
+        let Self { total, restored, reopened, .. } = self;
+        let count = format!("{} of {total} {} restored", restored + reopened, words.messages);
+        self.describe_ledger(words).map_or(count.clone(), |ledger| format!("{count} ({ledger})"))
+    }
+
+    /// `None` if every message has needed a copy.
+    pub(crate) fn describe_ledger(&self, words: BrokerWords) -> Option<String> {
+        let Self { reopened, already_open, .. } = *self;
+        let parts = [
+            (reopened > 0).then(|| format!("{reopened} reopened in the ledger")),
+            (already_open > 0)
+                .then(|| format!("{already_open} already among the dead letters of the {}", words.queue)),
+        ];
+        Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|text| !text.is_empty())
+    }
+
     /// The end of the error message of a restore that has stopped.
     pub(crate) fn describe_stop(&self, words: BrokerWords) -> String {
-        let Self { total, restored, next_line, .. } = self;
+        let Self { total, next_line, .. } = self;
+        let restored = self.restored + self.reopened;
         let doubt = match self.lines_in_doubt.as_slice() {
-            [] if *restored == 0 => return format!("No {} was restored.", words.message),
+            [] if restored == 0 => return format!("No {} was restored.", words.message),
             [] => String::new(),
             [line] => format!("Line {line} may have arrived too, and would then be duplicated.\n"),
             [first, .., last] => {

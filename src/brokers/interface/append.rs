@@ -11,6 +11,11 @@ pub(crate) trait QueueWriter: Send + Sync {
     /// The user who publishes.
     fn user(&self) -> &str;
 
+    /// Fails if the user may not publish. A restore that only reopens records needs no such permission.
+    fn require_permission(&self) -> Result<(), BrokerError> {
+        Ok(())
+    }
+
     /// Refuses properties that would make the broker close the connection.
     fn check(&self, _properties: &Properties) -> Result<(), UnpublishableMessage> {
         Ok(())
@@ -29,6 +34,11 @@ pub(crate) trait QueueWriter: Send + Sync {
     /// What the user should know before an exported message is added to this queue.
     fn warning(&self, _exported: &Message) -> Option<&'static str> {
         None
+    }
+
+    /// Whether the message that was exported is known to be a dead letter of this queue still.
+    fn has_waiting_original(&self, _exported: &Message) -> bool {
+        false
     }
 
     /// Publishes in order, and waits for all confirms.

@@ -2,6 +2,35 @@
 
 use std::path::PathBuf;
 
+use jiff::Timestamp;
+use redrive_replay::message::fingerprint::Fingerprint;
+
+/// An exported message that its log may still have.
+#[cfg_attr(not(feature = "kafka"), allow(dead_code))]
+pub(crate) struct LoggedMessage {
+    /// Its position in the log.
+    pub(crate) id: String,
+    pub(crate) fingerprint: Fingerprint,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "kafka"), allow(dead_code))]
+pub(crate) enum ReopenOutcome {
+    /// The ledger no longer hides it.
+    Reopened,
+    /// The ledger did not hide it.
+    AlreadyOpen,
+    /// The log no longer has it, or the user can't use the ledger.
+    NeedsCopy,
+}
+
+/// The ledger's entry about a restore of one message.
+pub(crate) struct RecordedReopening {
+    pub(crate) id: String,
+    pub(crate) time: Timestamp,
+    pub(crate) by: String,
+}
+
 /// The ledger of one queue, as one user finds it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LedgerState {

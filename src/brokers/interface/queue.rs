@@ -40,6 +40,16 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
         None
     }
 
+    /// A view that reads the newest messages which a ledger hides, instead of the dead letters. It needs no closing.
+    fn settled(&self, _limit: u64) -> Option<Box<dyn DeadLetterQueue>> {
+        None
+    }
+
+    /// A view that also reads the messages with these ids. `None` unless a ledger hides one of them.
+    fn with_settled(&self, _ids: &[String]) -> Option<Box<dyn DeadLetterQueue>> {
+        None
+    }
+
     /// For a view from [`Self::seek`]: whether its check reports only an upper bound for the depth of the whole log.
     fn is_depth_estimated(&self) -> bool {
         false

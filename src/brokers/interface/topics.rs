@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::error::BrokerError;
-use super::ledger::LedgerState;
+use super::ledger::{LedgerState, LoggedMessage, RecordedReopening, ReopenOutcome};
 
 pub(crate) trait DeadLetterTopics: Send + Sync {
     /// Reads the state of a queue's ledger, and writes nothing.
@@ -15,6 +15,24 @@ pub(crate) trait DeadLetterTopics: Send + Sync {
 
     /// As [`Self::ledger`], but first creates the ledger and records its start, if the user may.
     fn prepare_ledger<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>>;
+
+    /// Makes replayed or discarded messages dead letters again, and records the user. Returns one outcome for each.
+    ///
+    /// # Errors
+    /// [`BrokerError::InUse`] while a replay is running.
+    fn reopen<'a>(
+        &'a self,
+        queue: &'a str,
+        messages: &'a [LoggedMessage],
+        by: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<ReopenOutcome>, BrokerError>>;
+
+    /// The ledger's entries about restores of the messages with these ids.
+    fn reopenings<'a>(
+        &'a self,
+        queue: &'a str,
+        ids: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<RecordedReopening>, BrokerError>>;
 
     /// The settings of a dead-letter topic that can lose records.
     fn check_dead_letters<'a>(

@@ -30,8 +30,8 @@ use super::writer::{TopicWriter, open_room};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DeadLetterTopics,
-    DiscoveredQueue, EarlierDepth, LedgerState, ListedQueue, OpenOptions, QueueLock, QueueObserver,
-    QueueWriter, ScanError, Transfer, unless_missing,
+    DiscoveredQueue, EarlierDepth, LedgerState, ListedQueue, LoggedMessage, OpenOptions, QueueLock,
+    QueueObserver, QueueWriter, RecordedReopening, ReopenOutcome, ScanError, Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
 
@@ -259,6 +259,23 @@ impl DeadLetterTopics for Kafka {
             let status = self.dead_letter_topic(topic).create_ledger().await?;
             Ok(to_ledger_state(status, self.cluster.client.endpoint()))
         })
+    }
+
+    fn reopen<'a>(
+        &'a self,
+        topic: &'a str,
+        records: &'a [LoggedMessage],
+        by: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<ReopenOutcome>, BrokerError>> {
+        Box::pin(async move { Ok(self.dead_letter_topic(topic).reopen(records, by).await?) })
+    }
+
+    fn reopenings<'a>(
+        &'a self,
+        topic: &'a str,
+        ids: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<RecordedReopening>, BrokerError>> {
+        Box::pin(async move { Ok(self.dead_letter_topic(topic).reopenings(ids).await?) })
     }
 
     fn check_dead_letters<'a>(

@@ -93,6 +93,17 @@ impl OpenTopic {
         Ok(open)
     }
 
+    fn to_view(&self, snapshot: TopicSnapshot) -> Box<dyn DeadLetterQueue> {
+        Box::new(Self {
+            topic: self.topic.clone(),
+            context: self.context.clone(),
+            snapshot: Some(snapshot),
+            whole: self.snapshot.clone(),
+            ready: OnceLock::new(),
+            ..*self
+        })
+    }
+
     /// Counts the records, unless that means reading more than `offsets`.
     async fn count_within(&self, offsets: u64) -> Result<Option<u64>, BrokerError> {
         if let Some(snapshot) = self.snapshot.as_ref().filter(|_| self.ready.get().is_none())
@@ -164,14 +175,15 @@ impl DeadLetterQueue for OpenTopic {
     }
 
     fn seek(&self, scope: &LogScope) -> Option<Box<dyn DeadLetterQueue>> {
-        Some(Box::new(Self {
-            topic: self.topic.clone(),
-            context: self.context.clone(),
-            snapshot: Some(self.snapshot.clone()?.within(Some(scope))),
-            whole: self.snapshot.clone(),
-            ready: OnceLock::new(),
-            ..*self
-        }))
+        Some(self.to_view(self.snapshot.clone()?.within(Some(scope))))
+    }
+
+    fn settled(&self, limit: u64) -> Option<Box<dyn DeadLetterQueue>> {
+        Some(self.to_view(self.snapshot.clone()?.into_settled(limit)))
+    }
+
+    fn with_settled(&self, ids: &[String]) -> Option<Box<dyn DeadLetterQueue>> {
+        Some(self.to_view(self.snapshot.clone()?.with_settled(ids)?))
     }
 
     fn is_depth_estimated(&self) -> bool {

@@ -8,7 +8,7 @@ use redrive_replay::kafka::record::{NewRecord, RecordSource, RecordView, smalles
 use redrive_replay::kafka::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
 use redrive_replay::message::Message;
 
-use super::client::{Operation, PendingRecord, ProduceError, RecordProducer};
+use super::client::{KafkaClient, Operation, PendingRecord, ProduceError, RecordProducer};
 use super::cluster_view::ClusterView;
 use super::ledger::OffsetSet;
 use super::target_watch::TopicWatch;
@@ -18,7 +18,9 @@ use crate::brokers::interface::{
 use crate::brokers::unneeded_lock::OpeningRoom;
 
 pub(super) struct TopicWriter {
-    producer: RecordProducer,
+    client: KafkaClient,
+    /// `None` without the ACL Write.
+    producer: Option<RecordProducer>,
     topic: TopicFacts,
     user: String,
     readers: ReadingGroups,
@@ -30,19 +32,22 @@ impl TopicWriter {
     pub(super) async fn open(cluster: &ClusterView, name: &str) -> Result<Self, BrokerError> {
         let client = &cluster.client;
         let topic = match cluster.read_facts(name).await {
-            Ok(TopicFacts { may_write: false, .. }) | Err(BrokerError::Forbidden { .. }) => {
-                return Err(client.missing_acl(Operation::Write, name));
-            }
+            Err(BrokerError::Forbidden { .. }) => return Err(client.missing_acl(Operation::Write, name)),
             facts => facts?,
         };
         let snapshot = cluster.dead_letter_topic(name).snapshot().await.ok();
         Ok(Self {
-            producer: client.producer().await?,
+            client: client.clone(),
+            producer: if topic.may_write { Some(client.producer().await?) } else { None },
             topic,
             user: client.endpoint().user(),
             readers: cluster.search_groups(name).await?,
             unsettled: snapshot.filter(|found| !found.ledger.may_lack_entries()).map(|found| found.unsettled),
         })
+    }
+
+    fn producer(&self) -> Result<&RecordProducer, BrokerError> {
+        self.producer.as_ref().ok_or_else(|| self.client.missing_acl(Operation::Write, &self.topic.name))
     }
 
     /// The groups of a dead-letter topic expect dead letters. Those of any other topic would handle them as work.
@@ -65,13 +70,17 @@ impl TopicWriter {
         let existing = 0..self.topic.partitions.cast_signed();
         let exported = RecordView::of(&message.properties).map(|record| record.position.partition);
         let partition = exported.filter(|partition| existing.contains(partition));
-        Ok(self.producer.enqueue(&self.topic.name, partition, record).await)
+        Ok(self.producer()?.enqueue(&self.topic.name, partition, record).await)
     }
 }
 
 impl QueueWriter for TopicWriter {
     fn user(&self) -> &str {
         &self.user
+    }
+
+    fn require_permission(&self) -> Result<(), BrokerError> {
+        self.producer().map(drop)
     }
 
     fn refusal(&self, exported: &Message) -> Option<String> {
@@ -89,16 +98,16 @@ impl QueueWriter for TopicWriter {
     }
 
     fn warning(&self, exported: &Message) -> Option<&'static str> {
-        if self.may_be_work_topic(exported) && !self.readers.is_complete {
-            return Some(
-                "it is unknown which consumer groups get the record: that needs the ACL Describe on all groups",
-            );
-        }
-        let record = RecordView::of(&exported.properties)?;
-        let is_waiting = self.topic.id.as_deref() == Some(record.topic_id)
-            && self.unsettled.as_ref()?.contains(record.position);
-        is_waiting
-            .then_some("the original still waits in this topic, so a replay would deliver the record twice")
+        (self.may_be_work_topic(exported) && !self.readers.is_complete).then_some(
+            "it is unknown which consumer groups get the record: that needs the ACL Describe on all groups",
+        )
+    }
+
+    fn has_waiting_original(&self, exported: &Message) -> bool {
+        RecordView::of(&exported.properties).is_some_and(|record| {
+            self.topic.id.as_deref() == Some(record.topic_id)
+                && self.unsettled.as_ref().is_some_and(|unsettled| unsettled.contains(record.position))
+        })
     }
 
     fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt> {

@@ -146,6 +146,7 @@ impl ConsoleRestore {
                 may_have_published: false,
                 warnings,
                 approver: None,
+                ledger_note: None,
             }),
         })
     }
@@ -183,6 +184,7 @@ impl ConsoleRestore {
         let result = open.restore.publish(&RestoreContext { accepted: &[], stop, report: &report }).await;
         let progress = open.restore.close().await;
         self.state().may_have_published = progress.may_have_published();
+        self.state().ledger_note = progress.describe_ledger(words);
         let progress = progress.describe_stop(words);
         let Err(error) = result else { return Ok(()) };
         if matches!(error, RestoreError::Write(QueueWriteError::Deleted)) {

@@ -46,6 +46,7 @@ fn upload_to(namespace: &str, user: &str) -> Arc<ConsoleRestore> {
             may_have_published: false,
             warnings: Vec::new(),
             approver: None,
+            ledger_note: None,
         }),
     })
 }

@@ -96,6 +96,10 @@ impl LogCache {
                 continue;
             }
             self.verified.remove(&partition);
+            // A reopened record is not among the surviving ones.
+            if ranges[&partition].end <= last.position.offset {
+                return Ok(SurvivingOffsets::Unknown(TruncatedPartition(partition)));
+            }
             // Only retention and compaction leave an offset without a record.
             if client
                 .read_at(topic, last.position)

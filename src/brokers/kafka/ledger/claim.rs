@@ -7,13 +7,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::{SignedDuration, Timestamp};
 use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::dead_letters::{DeadLetterTopic, identify};
-use super::entry::{LedgerEntry, LedgerEvent, SettledRanges, TopicIdentity};
+use super::entry::{LedgerEntry, LedgerEvent, Reopening, SettledRanges, TopicIdentity};
 use super::error::LedgerError;
 use super::file::LockedFile;
 use super::settled::RecordIdentity;
@@ -97,8 +98,12 @@ impl LedgerClaim {
         };
         if claim.ledger_id.is_some() {
             claim.take_in_topic(deadline).await?;
+        }
+        claim.copy_reopenings_to_file().await?;
+        if claim.ledger_id.is_some() {
             claim.append_file().await?;
             claim.merge_entries(&snapshot.ranges).await?;
+            claim.remove_expired_reopenings(&snapshot.ranges).await?;
         }
         Ok(claim)
     }
@@ -154,6 +159,21 @@ impl LedgerClaim {
         Ok(())
     }
 
+    async fn copy_reopenings_to_file(&self) -> Result<(), LedgerError> {
+        let Some(file) = &self.file else { return Ok(()) };
+        let local = file.ledger.read(self.about.clone()).await?;
+        let shared = self.topic.shared.lock().await.contents.reopenings.clone();
+        let missing = local.missing_reopenings(&shared).into_iter();
+        file.append(
+            missing.map(|reopening| self.to_entry(LedgerEvent::Reopened(reopening.clone()))).collect(),
+        )
+        .await
+    }
+
+    fn to_entry(&self, event: LedgerEvent) -> LedgerEntry {
+        LedgerEntry { about: self.about.clone(), event }
+    }
+
     /// Shares the entries that only the file has.
     async fn append_file(&self) -> Result<(), LedgerError> {
         let Some(file) = &self.file else { return Ok(()) };
@@ -179,6 +199,19 @@ impl LedgerClaim {
         self.append(&mut shared, "merged", 0, merged).await?;
         let tombstones =
             keys.into_iter().map(|key| NewRecord { key: Some(key), ..NewRecord::default() }).collect();
+        Ok(shared.append(&self.producer, tombstones).await?)
+    }
+
+    async fn remove_expired_reopenings(&self, ranges: &OffsetRanges) -> Result<(), LedgerError> {
+        let mut shared = self.topic.shared.lock().await;
+        let has_expired = |reopening: &&Reopening| {
+            reopening.records.ranges().all(|(partition, offsets, _)| {
+                ranges.get(&partition).is_some_and(|kept| offsets.end <= kept.start)
+            })
+        };
+        let expired = shared.contents.reopenings.values().filter(has_expired);
+        let keys = expired.map(|reopening| shared.to_key(&reopening.name()));
+        let tombstones = keys.map(|key| NewRecord { key: Some(key), ..NewRecord::default() }).collect();
         Ok(shared.append(&self.producer, tombstones).await?)
     }
 
@@ -213,8 +246,7 @@ impl LedgerClaim {
     pub(crate) async fn settle(&self, mut records: Vec<RecordIdentity>) -> Result<(), LedgerError> {
         records.sort_unstable();
         if let Some(file) = &self.file {
-            let to_entry =
-                |ranges| LedgerEntry { about: self.about.clone(), event: LedgerEvent::Settled(ranges) };
+            let to_entry = |ranges| self.to_entry(LedgerEvent::Settled(ranges));
             let entries =
                 SettledRanges::default().extended(records.clone()).into_iter().map(to_entry).collect();
             file.append(entries).await?;
@@ -230,6 +262,36 @@ impl LedgerClaim {
             *last = OpenEntry { number: last.number - 1, ranges: open.clone() };
         }
         self.append(&mut *self.topic.shared.lock().await, "settled", first, entries).await
+    }
+
+    /// Makes settled records dead letters again. Returns them, without those that only a write to the ledger topic could
+    /// reopen.
+    pub(super) async fn reopen(
+        &self,
+        mut records: Vec<RecordIdentity>,
+        by: &str,
+    ) -> Result<Vec<RecordIdentity>, LedgerError> {
+        let mut shared = self.topic.shared.lock().await;
+        if self.ledger_id.is_none() {
+            records.retain(|record| !shared.contents.settled.contains(*record));
+        }
+        records.sort_unstable();
+        let now = Timestamp::now();
+        for (number, ranges) in (0..).zip(SettledRanges::default().extended(records.clone())) {
+            let time = now + SignedDuration::from_nanos(number);
+            let reopening = Reopening { time, by: by.to_owned(), records: ranges };
+            let name = reopening.name();
+            let event = LedgerEvent::Reopened(reopening);
+            if self.ledger_id.is_some() {
+                self.check_held(&shared)?;
+                let record = shared.to_record(&name, event.clone());
+                shared.append(&self.producer, vec![record]).await?;
+            }
+            if let Some(file) = &self.file {
+                file.append(vec![self.to_entry(event)]).await?;
+            }
+        }
+        Ok(records)
     }
 
     /// The topic now. The holder knows the ledger without reading it.

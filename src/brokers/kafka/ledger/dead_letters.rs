@@ -211,6 +211,7 @@ impl DeadLetterTopic {
             source: Arc::new(source),
             ranges,
             unsettled: unsettled.without(&index.vacant),
+            settled,
             ledger,
         })
     }
@@ -235,7 +236,7 @@ impl DeadLetterTopic {
             of_other_groups: 0,
             claimed_by: shared.contents.claimed_by().map(str::to_owned),
         };
-        let only_in_file = local.settled.without(&shared.contents.settled);
+        let only_in_file = local.into_settled(&shared.contents.reopenings)?.without(&shared.contents.settled);
         Ok(KnownLedger { status, settled: only_in_file.clone().with(&shared.contents.settled), only_in_file })
     }
 }

@@ -50,6 +50,31 @@ pub(super) enum LedgerEvent {
         seen: i64,
     },
     Settled(SettledRanges),
+    /// Versions without this event refuse the ledger. Otherwise their next merge would hide the records again.
+    Reopened(Reopening),
+}
+
+/// Records that a restore has made dead letters again. It cancels only the entries before it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Reopening {
+    /// Unique among the entries of a topic, so it also identifies this one.
+    pub(super) time: Timestamp,
+    pub(super) by: String,
+    pub(super) records: SettledRanges,
+}
+
+impl Reopening {
+    const KEY_START: &str = "reopened/";
+
+    /// The end of its key in the ledger topic.
+    pub(super) fn name(&self) -> String {
+        format!("{}{}", Self::KEY_START, self.time)
+    }
+
+    /// The time of the entry that has this key.
+    pub(super) fn time_of_key(key: &[u8]) -> Option<Timestamp> {
+        str::from_utf8(key).ok()?.rsplit_once(Self::KEY_START)?.1.parse().ok()
+    }
 }
 
 impl LedgerEntry {
@@ -151,6 +176,14 @@ mod tests {
             (
                 LedgerEvent::Settled(settle([0, 1, 2, 7]).remove(0)),
                 r#"{"settled":{"2":[[0,2,5,9],[7,7,5,9]]}}"#,
+            ),
+            (
+                LedgerEvent::Reopened(Reopening {
+                    time: Timestamp::UNIX_EPOCH,
+                    by: "ann".to_owned(),
+                    records: settle([7]).remove(0),
+                }),
+                r#"{"reopened":{"time":"1970-01-01T00:00:00Z","by":"ann","records":{"2":[[7,7,5,9]]}}}"#,
             ),
         ];
         for (event, json) in events {

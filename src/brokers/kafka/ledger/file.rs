@@ -10,10 +10,11 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
-use super::entry::{ENTRY_PREFIX, LedgerEntry, LedgerEvent, TopicIdentity};
+use super::entry::{ENTRY_PREFIX, LedgerEntry, LedgerEvent, Reopening, TopicIdentity};
 use super::error::LedgerError;
+use super::offset_set::TooManyOffsets;
 use super::settled::SettledRecords;
-use super::state::LedgerContents;
+use super::state::{LedgerContents, Reopenings};
 
 const MAX_LINE_BYTES: u64 = 1 << 20;
 
@@ -28,6 +29,23 @@ pub(super) struct LedgerFile {
 pub(super) struct FileContents {
     pub(super) started: Option<Timestamp>,
     pub(super) settled: SettledRecords,
+    pub(super) reopenings: Reopenings,
+}
+
+impl FileContents {
+    /// A replay copies the reopenings of the ledger topic before it settles a record. Those that the file lacks are
+    /// therefore newer than all its entries.
+    pub(super) fn missing_reopenings<'a>(&self, shared: &'a Reopenings) -> Vec<&'a Reopening> {
+        shared.values().filter(|reopening| !self.reopenings.contains_key(&reopening.time)).collect()
+    }
+
+    /// Its settled records, without those that were since reopened in the ledger topic.
+    pub(super) fn into_settled(mut self, shared: &Reopenings) -> Result<SettledRecords, TooManyOffsets> {
+        for reopening in self.missing_reopenings(shared) {
+            self.settled.remove_ranges(reopening.records.ranges())?;
+        }
+        Ok(self.settled)
+    }
 }
 
 /// The file under its lock, which the system releases even if the process is killed.
@@ -51,6 +69,7 @@ impl LedgerFile {
                 Ok(FileContents {
                     started: cursor.contents.started,
                     settled: cursor.contents.settled.clone(),
+                    reopenings: cursor.contents.reopenings.clone(),
                 })
             }
         })
@@ -179,6 +198,19 @@ mod tests {
 
         assert!(other.try_lock(TopicIdentity::default()).await.unwrap().is_none());
         assert_eq!(other.read(TopicIdentity::default()).await.unwrap().settled.count(), 7);
+    }
+
+    #[tokio::test]
+    async fn reopening_of_the_topic_applies_to_the_file_until_the_file_settles_the_record_again() {
+        let reopened = r#"{"time":"2027-01-03T04:00:00Z","by":"ann","records":{"0":[[1,1,0,null]]}}"#;
+        let reopening: Reopening = serde_json::from_str(reopened).unwrap();
+        let shared = Reopenings::from([(reopening.time, reopening)]);
+        let copy = format!(r#"{{"topic":"","topicId":"","event":{{"reopened":{reopened}}}}}"#);
+        for (text, settled) in [(format!("{LINE}\n"), 4), (format!("{LINE}\n{copy}\n{LINE}\n"), 5)] {
+            let directory = tempfile::tempdir().unwrap();
+            let contents = file_with(&directory, &text).read(TopicIdentity::default()).await.unwrap();
+            assert_eq!(contents.into_settled(&shared).unwrap().count(), settled);
+        }
     }
 
     #[tokio::test]

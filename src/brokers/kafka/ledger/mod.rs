@@ -2,7 +2,7 @@
 //! that were replayed or discarded. Reads and counts leave them out.
 //!
 //! `offset_set`, `settled`, `entry` and `state` are pure. `shared` and `file` store the entries, `claim` lets one replay
-//! at a time write them, and `dead_letters` combines them with the topic.
+//! at a time write them, and `dead_letters` combines them with the topic. `reopen` undoes a replay or a discard.
 
 mod cache;
 mod claim;
@@ -14,6 +14,7 @@ mod index;
 mod log_end;
 mod offset_set;
 mod reader;
+mod reopen;
 mod settled;
 mod shared;
 mod snapshot;

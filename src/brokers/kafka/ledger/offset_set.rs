@@ -43,6 +43,20 @@ impl OffsetSet {
         self.0.get(&position.partition).is_some_and(|offsets| offsets.contains(unsigned(position.offset)))
     }
 
+    pub(super) fn first(&self, partition: i32) -> Option<i64> {
+        self.0.get(&partition)?.min().map(u64::cast_signed)
+    }
+
+    /// At most `limit` offsets: the same share of each partition, from its end.
+    pub(super) fn newest(mut self, limit: u64) -> Self {
+        let total = self.count();
+        for offsets in self.0.values_mut().filter(|_| total > limit) {
+            let kept = offsets.len().saturating_mul(limit) / total;
+            offsets.remove_range(..offsets.select(offsets.len() - kept).unwrap_or(u64::MAX));
+        }
+        self
+    }
+
     pub(crate) fn count(&self) -> u64 {
         self.0.values().map(RoaringTreemap::len).sum()
     }
@@ -172,6 +186,16 @@ mod tests {
             prop_assert_eq!(left.count(), expected.len() as u64);
             prop_assert_eq!(BTreeSet::from_iter(left.positions()), expected);
         }
+    }
+
+    #[test]
+    fn newest_offsets_come_from_the_ends_of_all_partitions() {
+        let offsets = |limit| {
+            let newest = to_set(&[(0, 0..4), (1, 10..12)]).newest(limit);
+            Vec::from_iter(newest.positions().map(|position| position.offset))
+        };
+        assert_eq!(offsets(3), [2, 3, 11]);
+        assert_eq!(offsets(6).len(), 6);
     }
 
     #[test]

@@ -57,6 +57,21 @@ impl SettledRecords {
         Ok(())
     }
 
+    /// The checksums stay, because they also prove the records before a removed one.
+    pub(super) fn remove_ranges(
+        &mut self,
+        ranges: impl IntoIterator<Item = (i32, Range<i64>, i32)>,
+    ) -> Result<(), TooManyOffsets> {
+        let mut removed = Self::default();
+        removed.try_extend(ranges)?;
+        *self = std::mem::take(self).without(&removed);
+        Ok(())
+    }
+
+    pub(super) fn contains(&self, record: RecordIdentity) -> bool {
+        self.by_epoch.get(&record.leader_epoch).is_some_and(|offsets| offsets.contains(record.position))
+    }
+
     pub(super) fn add_checksums(&mut self, records: impl IntoIterator<Item = RecordIdentity>) {
         for record in records.into_iter().filter(|record| record.checksum.is_some()) {
             let last = self.last.entry((record.position.partition, record.leader_epoch)).or_insert(record);
@@ -102,8 +117,9 @@ impl SettledRecords {
             offsets.remove_expired(ranges);
             offsets.count() > 0
         });
-        self.last.retain(|(_, epoch), record| {
-            self.by_epoch.get(epoch).is_some_and(|offsets| offsets.contains(record.position))
+        self.last.retain(|(partition, epoch), record| {
+            let first = self.by_epoch.get(epoch).and_then(|offsets| offsets.first(*partition));
+            first.is_some_and(|first| first <= record.position.offset)
         });
     }
 
@@ -199,6 +215,20 @@ mod tests {
         assert_eq!(merged.last_records(&EpochEnds::new())[&0], record(5, 1));
         let lost_tail = EpochEnds::from([(1, [(0, EpochEnd { epoch: 1, offset: 4 })].into())]);
         assert_eq!(merged.last_records(&lost_tail)[&0], record(2, 0));
+    }
+
+    #[test]
+    fn checksum_of_a_reopened_record_stays_while_it_proves_earlier_records() {
+        let position = RecordPosition { partition: 0, offset: 2 };
+        let last = RecordIdentity { position, leader_epoch: 0, checksum: Some(7) };
+        let mut settled = settled([(0, 0..3, 0)]);
+        settled.add_checksums([last]);
+        settled.remove_ranges([(0, 2..3, 0)]).unwrap();
+
+        settled.remove_expired(&[(0, 1..3)].into());
+        assert_eq!(settled.last_records(&EpochEnds::new())[&0], last);
+        settled.remove_expired(&[(0, 2..3)].into());
+        assert!(settled.last_records(&EpochEnds::new()).is_empty());
     }
 
     #[test]

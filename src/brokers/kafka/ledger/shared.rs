@@ -198,10 +198,14 @@ impl SharedLedger {
 
     /// Compaction keeps the last entry of each `name`.
     pub(super) fn to_record(&self, name: &str, event: LedgerEvent) -> NewRecord {
-        let about = self.contents.about.clone();
+        let entry = LedgerEntry { about: self.contents.about.clone(), event };
+        NewRecord { key: Some(self.to_key(name)), value: Some(entry.to_json()), headers: Vec::new() }
+    }
+
+    pub(super) fn to_key(&self, name: &str) -> Vec<u8> {
+        let about = &self.contents.about;
         let topic = if about.topic_id.is_empty() { &about.topic } else { &about.topic_id };
-        let key = format!("{topic}/{name}").into_bytes();
-        NewRecord { key: Some(key), value: Some(LedgerEntry { about, event }.to_json()), headers: Vec::new() }
+        format!("{topic}/{name}").into_bytes()
     }
 
     /// Afterwards, `contents` shows whether the entry was valid.

@@ -18,6 +18,8 @@ pub(crate) struct TopicSnapshot {
     pub(super) ranges: OffsetRanges,
     /// The offsets that are neither settled nor known to be vacant.
     pub(crate) unsettled: OffsetSet,
+    /// The offsets that the ledger hides.
+    pub(super) settled: OffsetSet,
     pub(crate) ledger: LedgerStatus,
 }
 
@@ -50,6 +52,21 @@ impl TopicSnapshot {
         });
         self.unsettled = self.unsettled.without(&skipped);
         self
+    }
+
+    /// A snapshot in which the newest settled records take the place of the unsettled ones.
+    pub(crate) fn into_settled(self, limit: u64) -> Self {
+        Self { unsettled: self.settled.clone().newest(limit), ..self }
+    }
+
+    /// Adds the settled records with these ids. `None` if none of them is settled.
+    pub(crate) fn with_settled(mut self, ids: &[String]) -> Option<Self> {
+        let before = self.unsettled.count();
+        let named = ids.iter().filter_map(|id| RecordPosition::from_id(id));
+        for position in named.filter(|position| self.settled.contains(*position)) {
+            self.unsettled.insert(position);
+        }
+        (self.unsettled.count() > before).then_some(self)
     }
 
     pub(crate) fn read(&self, offsets: OffsetSet) -> MergedReader {

@@ -1,21 +1,25 @@
 //! What the entries of a ledger say about one dead-letter topic. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
+use super::entry::{LedgerEntry, LedgerEvent, Reopening, TopicIdentity};
 use super::offset_set::TooManyOffsets;
 use super::settled::SettledRecords;
 
 /// With more unknown records than this, the topic is no ledger, and is not read further.
 const MAX_FOREIGN_KEYS: usize = 100;
 
+pub(super) type Reopenings = BTreeMap<Timestamp, Reopening>;
+
 #[derive(Debug, Default)]
 pub(super) struct LedgerContents {
     pub(super) about: TopicIdentity,
     pub(super) started: Option<Timestamp>,
     pub(super) settled: SettledRecords,
+    /// No merge replaces them: a reader that has missed one would keep its records hidden.
+    pub(super) reopenings: Reopenings,
     pub(super) holder: Option<String>,
     /// The offset of the last valid claim, renewal or release.
     pub(super) claimed_at: Option<i64>,
@@ -50,7 +54,12 @@ impl LedgerContents {
     pub(super) fn add_record(&mut self, offset: i64, key: Vec<u8>, value: Option<&[u8]>) {
         self.foreign_keys.remove(&key);
         self.replaceable_keys.remove(&key);
-        let Some(value) = value else { return };
+        let Some(value) = value else {
+            if let Some(time) = Reopening::time_of_key(&key) {
+                self.reopenings.remove(&time);
+            }
+            return;
+        };
         let entry = serde_json::from_slice::<LedgerEntry>(value).ok();
         let Some(entry) = entry.filter(|entry| self.add_entry(offset, entry).is_ok()) else {
             self.foreign_keys.insert(key);
@@ -78,6 +87,10 @@ impl LedgerContents {
             LedgerEvent::Settled(settled) => {
                 self.settled.try_extend(settled.ranges())?;
                 self.settled.add_checksums(settled.last_records());
+            }
+            LedgerEvent::Reopened(reopening) => {
+                self.settled.remove_ranges(reopening.records.ranges())?;
+                self.reopenings.insert(reopening.time, reopening.clone());
             }
         }
         Ok(())
@@ -128,6 +141,23 @@ mod tests {
         ]);
         assert_eq!(contents.settled.count(), 2);
         assert_eq!(contents.replaceable_keys, [vec![0], vec![2]].into());
+    }
+
+    #[test]
+    fn reopening_cancels_only_earlier_entries_and_outlasts_merges() {
+        let settled = |first: i64, last: i64| json!({"settled": {"0": [[first, last, 0, null]]}});
+        let records = json!({"0": [[1, 2, 0, null]]});
+        let reopened = json!({"reopened": {"time": "2027-01-03T04:00:00Z", "by": "ann", "records": records}});
+        let mut contents =
+            read([settled(0, 3), reopened, settled(2, 2)].map(|event| entry("dlt", "new", event)));
+
+        let offsets = contents.settled.identities().map(|record| record.position.offset);
+        assert_eq!(Vec::from_iter(offsets), [0, 2, 3]);
+        assert_eq!(contents.replaceable_keys, [vec![0], vec![2]].into());
+
+        let key = format!("new/{}", contents.reopenings.values().next().unwrap().name());
+        contents.add_record(3, key.into_bytes(), None);
+        assert_eq!((contents.reopenings.len(), contents.settled.count()), (0, 3));
     }
 
     #[test]

@@ -80,6 +80,8 @@ impl RestorePage {
             } }
             @if self.is_repeated {
                 p.notice.bad { b { "This file was already restored to this " (words.queue) ", at least in part." } " Another restore can duplicate its " (words.messages) "." }
+            } @else if self.queue.source.capabilities().has_ledger {
+                p.notice.plain { "A " (words.message) " that the " (words.queue) " still has is reopened in the ledger, even if it was replayed. Any other is appended." }
             } @else {
                 p.notice.plain { "A restore does not compare the file with the " (words.queue) ". A " (words.message) " that is still there, or was replayed, is duplicated." }
             }
@@ -138,7 +140,9 @@ pub(in crate::console) async fn show(
             html! { p.notice.plain { "No " (words.message) " was restored. This upload was cancelled, was replaced by the next one for this " (words.queue) ", or has expired after an hour." } }
         }
         RestorePhase::Running => html! { p.notice.busy { "So far: " (count) } },
-        RestorePhase::Ended(Ok(())) => html! { p.notice.good { (count) } },
+        RestorePhase::Ended(Ok(())) => {
+            html! { p.notice.good { (count) @if let Some(note) = &state.ledger_note { " (" (note) ")" } } }
+        }
         RestorePhase::Ended(Err(error)) => html! { p.notice.bad { (capitalized(&error.describe())) } },
     };
     let back = page.filter.cleared().address(&queue.path);

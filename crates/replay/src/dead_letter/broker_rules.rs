@@ -1,12 +1,13 @@
 //! The rules for dead letters that each broker's format supplies. [`BrokerView`] has the plain facts.
 
+use super::origin;
 use crate::framework::{self, FrameworkTable};
 use crate::kafka::record as kafka;
 use crate::message::broker::BrokerKind;
 use crate::message::event::MessageEvent;
 pub use crate::message::missing_target::MissingTarget;
 use crate::message::publishing::{MoveRefusal, Purpose, Wire};
-use crate::message::{Message, Outgoing, Properties, death, kafka_view};
+use crate::message::{HeaderValue, Message, Outgoing, Properties, death, kafka_view};
 pub use crate::nats::origin::SubjectRoute;
 use crate::nats::{format as nats, origin as nats_origin};
 use crate::sqs::format as sqs;
@@ -117,6 +118,19 @@ pub(crate) fn describe_sender(properties: &Properties) -> Option<String> {
         BrokerKind::Sqs => Some(format!("SNS topic {}", sqs::sns_topic(properties)?)),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
     }
+}
+
+/// When a message first failed, in milliseconds since 1970. Replays and restores don't change it.
+pub(crate) fn first_failure_millis(message: &Message) -> Option<u64> {
+    let properties = &message.properties;
+    let seconds = match BrokerKind::of(properties) {
+        BrokerKind::Kafka => return kafka::origin_millis(properties),
+        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {
+            let recorded = properties.header(origin::header::TIME).and_then(HeaderValue::as_time);
+            recorded.or_else(|| origin::first_failure(message)?.time)?
+        }
+    };
+    Some(seconds.saturating_mul(1_000))
 }
 
 /// The key of the failed record. It is hidden wherever the body is.

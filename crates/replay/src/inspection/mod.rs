@@ -1,4 +1,4 @@
-//! What users see of a queue before they replay it: searches, exports, keys, traits and trends.
+//! What users see of a queue before they replay it: searches, exports, keys, stories, traits and trends.
 
 pub mod body_traits;
 pub mod coverage;
@@ -7,3 +7,4 @@ pub mod export;
 pub mod fill_level;
 pub mod key;
 pub mod search;
+pub mod story;

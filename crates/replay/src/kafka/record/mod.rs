@@ -16,7 +16,7 @@ pub(crate) use self::failure::{
     consumer_group, is_faithful_copy, lacks_content, original_key, replay_warning,
 };
 pub(crate) use self::replay::{keep_custom_source, prepare_replay};
-pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, record_arrival};
+pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, origin_millis, record_arrival};
 use crate::framework::{binary_number_bytes, match_record_rows};
 use crate::message::body::Compression;
 use crate::message::broker::RESERVED_HEADER;

@@ -16,6 +16,11 @@ pub(super) fn arrival_millis(properties: &Properties) -> Option<u64> {
     properties.header(ARRIVAL_TIMESTAMP).and_then(read_integer).or(own).filter(|millis| *millis > 0)
 }
 
+/// The timestamp of its first dead letter.
+pub(crate) fn origin_millis(properties: &Properties) -> Option<u64> {
+    properties.header(ORIGIN_TIMESTAMP).and_then(read_integer).or_else(|| arrival_millis(properties))
+}
+
 pub(super) fn keep_timestamp(properties: &mut Properties, header: &str) {
     if let Some(millis) = arrival_millis(properties) {
         let headers = properties.headers.get_or_insert_default();

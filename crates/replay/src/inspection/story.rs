@@ -1,0 +1,155 @@
+//! What has happened to a message: its failures, and who has replayed, edited, set aside or discarded it.
+//!
+//! No single place has that. [`StoryEvidence`] collects the copies of a message and its audit records, and joins those
+//! that share a fingerprint, a replay id, a message id or their content. A story has only what its evidence shows.
+
+mod copy;
+mod events;
+mod evidence;
+#[cfg(test)]
+mod tests;
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+pub use self::copy::{CopyHistory, CopyPlace, MessageCopy};
+pub use self::evidence::{MAX_MATCHES, RecordedMove, StoryEvidence};
+use crate::message::fingerprint::Fingerprint;
+
+/// Its strings are unescaped text from messages and users.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MessageStory {
+    /// As `NAME=VALUE`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// The last state for which there is evidence.
+    pub state: StoryState,
+    /// The queues in which it waits.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub queues: Vec<String>,
+    /// The oldest first.
+    pub events: Vec<StoryEvent>,
+    /// Set if it was or may have been discarded, and a copy was found.
+    #[serde(skip)]
+    pub undo: Option<UndoSource>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub enum StoryState {
+    Waiting,
+    Replayed,
+    SetAside,
+    Discarded,
+    /// Replayed or discarded.
+    Removed,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StoryEvent {
+    pub kind: StoryEventKind,
+    /// `None` if it is unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    #[serde(flatten)]
+    pub actor: StoryActor,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub enum StoryEventKind {
+    Failed,
+    FailedAgain,
+    Replayed,
+    /// Edited, and then replayed.
+    Edited,
+    /// Its headers count more replays than were found.
+    ReplayedEarlier,
+    SetAside,
+    /// Set aside, because it was replayed too often.
+    Quarantined,
+    Discarded,
+    /// Replayed or discarded.
+    Removed,
+    Restored,
+}
+
+/// Who has moved a message, as far as that is known.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StoryActor {
+    /// As `namespace/name`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replay: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub requested_by: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub approved_by: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub justification: Option<String>,
+}
+
+/// The copy from which a discard can be undone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UndoSource {
+    pub place: CopyPlace,
+    pub fingerprint: Fingerprint,
+    pub id: Option<String>,
+}
+
+impl MessageStory {
+    /// The key and the id.
+    pub fn name(&self) -> String {
+        match (&self.key, &self.id) {
+            (Some(key), Some(id)) => format!("{key} ({id})"),
+            (Some(name), None) | (None, Some(name)) => name.clone(),
+            (None, None) => "without an id".to_owned(),
+        }
+    }
+
+    /// Follows its name.
+    pub fn describe_state(&self) -> String {
+        match self.state {
+            StoryState::Waiting => format!("waits in {}", self.queues.join(" and ")),
+            StoryState::Replayed => "was replayed, and no later failure was found".to_owned(),
+            StoryState::SetAside => "was set aside, but was not found there".to_owned(),
+            StoryState::Discarded => "was discarded".to_owned(),
+            StoryState::Removed => "was replayed or discarded".to_owned(),
+        }
+    }
+
+    pub fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let events = self.events.iter_mut().flat_map(|StoryEvent { error, actor, .. }| {
+            let StoryActor { replay, requested_by, approved_by, justification } = actor;
+            [error, replay, requested_by, approved_by, justification]
+        });
+        [&mut self.key, &mut self.id].into_iter().chain(events).flatten().chain(&mut self.queues)
+    }
+}
+
+impl StoryEvent {
+    /// One line, without the time and the replay's name.
+    pub fn describe(&self) -> String {
+        let mut text = match self.kind {
+            StoryEventKind::Failed => "Failed",
+            StoryEventKind::FailedAgain => "Failed again",
+            StoryEventKind::Replayed => "Replayed",
+            StoryEventKind::Edited => "Edited and replayed",
+            StoryEventKind::ReplayedEarlier => "Further replays, of which no record was found",
+            StoryEventKind::SetAside => "Set aside",
+            StoryEventKind::Quarantined => "Quarantined after too many replays",
+            StoryEventKind::Discarded => "Discarded",
+            StoryEventKind::Removed => "Replayed or discarded: no audit record was found",
+            StoryEventKind::Restored => "Restored",
+        }
+        .to_owned();
+        text.extend(self.actor.requested_by.iter().map(|user| format!(" by {user}")));
+        text.extend(self.actor.approved_by.iter().map(|user| format!(", approved by {user}")));
+        text.extend(self.error.iter().chain(&self.actor.justification).map(|why| format!(": {why}")));
+        text
+    }
+}

@@ -1,0 +1,239 @@
+//! Turns the evidence about one message into its story.
+
+use std::collections::{BTreeSet, HashMap};
+
+use super::copy::{CopyPlace, HeaderMove, MessageCopy};
+use super::evidence::{KnownReplay, RecordedMove, RecordedRestore};
+use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, UndoSource};
+use crate::message::fingerprint::Fingerprint;
+use crate::run::{from_epoch_millis, to_epoch_millis};
+
+pub(super) struct MessageEvidence<'a> {
+    pub(super) copies: Vec<&'a MessageCopy>,
+    pub(super) moves: Vec<&'a RecordedMove>,
+    pub(super) replays: &'a HashMap<String, KnownReplay>,
+    pub(super) restores: &'a [RecordedRestore],
+}
+
+struct OrderedEvent {
+    /// In milliseconds since 1970. It can differ from the time, which can be unknown, rounded or from another clock.
+    order: u64,
+    /// The copy that the event has taken out of its queue.
+    taken: Option<Fingerprint>,
+    event: StoryEvent,
+}
+
+impl OrderedEvent {
+    fn new(kind: StoryEventKind, time: u64, actor: StoryActor) -> Self {
+        let event =
+            StoryEvent { kind, time: Some(from_epoch_millis(time - time % 1_000)), error: None, actor };
+        Self { order: time, taken: None, event }
+    }
+
+    fn undated(kind: StoryEventKind, order: u64) -> Self {
+        Self {
+            order,
+            taken: None,
+            event: StoryEvent { kind, time: None, error: None, actor: StoryActor::default() },
+        }
+    }
+
+    fn is_by(&self, replay: &str) -> bool {
+        self.event.actor.replay.as_deref() == Some(replay)
+    }
+
+    /// `None` for an event that takes no message out of a queue.
+    fn state_after(&self) -> Option<StoryState> {
+        match self.event.kind {
+            StoryEventKind::Replayed | StoryEventKind::Edited => Some(StoryState::Replayed),
+            StoryEventKind::SetAside | StoryEventKind::Quarantined => Some(StoryState::SetAside),
+            StoryEventKind::Discarded => Some(StoryState::Discarded),
+            StoryEventKind::Removed => Some(StoryState::Removed),
+            StoryEventKind::Failed
+            | StoryEventKind::FailedAgain
+            | StoryEventKind::ReplayedEarlier
+            | StoryEventKind::Restored => None,
+        }
+    }
+}
+
+impl MessageEvidence<'_> {
+    /// `None` for a message that has only failed, and waits in `searched_queue`.
+    pub(super) fn into_story(mut self, searched_queue: &str) -> Option<MessageStory> {
+        self.copies.sort_by_key(|copy| (copy.history.replays, copy.failed));
+        let mut events = self.list_moves();
+        self.add_restores(&mut events);
+        self.add_failures(&mut events);
+        self.add_unrecorded_removals(&mut events);
+        events.sort_by_key(|event| event.order);
+
+        let queues = BTreeSet::from_iter(self.copies.iter().filter_map(|copy| match &copy.place {
+            CopyPlace::Queue(name) => Some(name.clone()),
+            CopyPlace::Settled | CopyPlace::Archive(_) | CopyPlace::Originals(_) => None,
+        }));
+        let has_only_failed = events.iter().all(|one| one.event.kind == StoryEventKind::Failed);
+        if has_only_failed && queues.iter().all(|name| name == searched_queue) {
+            return None;
+        }
+        let last_move = events.iter().rfind(|event| event.state_after().is_some());
+        let state = match queues.is_empty() {
+            true => last_move.and_then(OrderedEvent::state_after).unwrap_or(StoryState::Removed),
+            false => StoryState::Waiting,
+        };
+        let may_be_discarded = matches!(state, StoryState::Discarded | StoryState::Removed);
+        Some(MessageStory {
+            key: self.copies.iter().find_map(|copy| copy.key.clone()),
+            id: self.find_id(),
+            state,
+            queues: Vec::from_iter(queues),
+            undo: last_move.filter(|_| may_be_discarded).and_then(|last| self.find_undo(last)),
+            events: events.into_iter().map(|ordered| ordered.event).collect(),
+        })
+    }
+
+    /// Prefers the last id in the dead-letter queue, because a kept original has a new one in a log.
+    fn find_id(&self) -> Option<String> {
+        let is_original = |copy: &&&MessageCopy| matches!(copy.place, CopyPlace::Originals(_));
+        let of_copy =
+            self.copies.iter().rev().filter(|copy| !is_original(copy)).find_map(|copy| copy.id.clone());
+        of_copy
+            .or_else(|| self.moves.iter().rev().find_map(|recorded| recorded.message_id.clone()))
+            .or_else(|| self.copies.iter().find_map(|copy| copy.id.clone()))
+    }
+
+    /// The audit records, and the moves that only headers show.
+    fn list_moves(&self) -> Vec<OrderedEvent> {
+        let mut events = Vec::from_iter(self.moves.iter().map(|recorded| OrderedEvent {
+            taken: recorded.fingerprint,
+            ..OrderedEvent::new(recorded.kind, to_epoch_millis(recorded.time), recorded.actor.clone())
+        }));
+        let replays = self.copies.iter().filter_map(|copy| {
+            let replayed = copy.history.replayed.as_ref()?;
+            let is_edit =
+                self.find_replay(replayed).is_some_and(|known| known.kind == StoryEventKind::Edited);
+            Some((replayed, if is_edit { StoryEventKind::Edited } else { StoryEventKind::Replayed }))
+        });
+        let others = self.copies.iter().filter_map(|copy| {
+            let set_aside = copy.history.set_aside.as_ref()?;
+            let kind = match (&copy.place, self.find_replay(set_aside).map(|known| known.kind)) {
+                (CopyPlace::Originals(_), kind) => kind.unwrap_or(StoryEventKind::Removed),
+                (_, Some(StoryEventKind::Discarded)) => StoryEventKind::Discarded,
+                _ => StoryEventKind::SetAside,
+            };
+            Some((set_aside, kind))
+        });
+        for (header, kind) in replays.chain(others) {
+            if !events.iter().any(|event| event.is_by(&header.replay)) {
+                let unknown =
+                    || StoryActor { replay: Some(header.replay.to_string()), ..StoryActor::default() };
+                let actor = self.find_replay(header).map_or_else(unknown, |known| known.actor.clone());
+                events.push(OrderedEvent::new(kind, header.time, actor));
+            }
+        }
+        events
+    }
+
+    fn find_replay(&self, header: &HeaderMove) -> Option<&KnownReplay> {
+        self.replays.get(&*header.replay).filter(|known| known.created <= header.time)
+    }
+
+    fn restores_of<'a>(&'a self, copy: &'a MessageCopy) -> impl Iterator<Item = &'a RecordedRestore> {
+        self.restores.iter().filter(|restore| restore.fingerprint == copy.fingerprint)
+    }
+
+    fn add_restores(&self, events: &mut Vec<OrderedEvent>) {
+        let by = |user: &str| StoryActor { requested_by: Some(user.to_owned()), ..StoryActor::default() };
+        for copy in
+            self.copies.iter().filter(|copy| matches!(copy.place, CopyPlace::Queue(_) | CopyPlace::Settled))
+        {
+            for restore in self.restores_of(copy) {
+                events.push(OrderedEvent::new(
+                    StoryEventKind::Restored,
+                    to_epoch_millis(restore.time),
+                    by(&restore.by),
+                ));
+            }
+            if let Some(user) = copy.history.restored_by.as_ref().filter(|_| copy.place != CopyPlace::Settled)
+            {
+                let mut restored = OrderedEvent::undated(StoryEventKind::Restored, u64::MAX);
+                restored.event.actor = by(user);
+                events.push(restored);
+            }
+        }
+    }
+
+    /// A failure follows the replay that has published its copy, and precedes the move that has taken that copy.
+    fn order_of_failure(copy: &MessageCopy, events: &[OrderedEvent]) -> u64 {
+        let replay = copy
+            .history
+            .replayed
+            .as_ref()
+            .and_then(|one| events.iter().find(|event| event.is_by(&one.replay)));
+        let earliest = replay.map_or(0, |event| event.order.saturating_add(1));
+        let is_taken = |event: &&OrderedEvent| {
+            event.taken == Some(copy.fingerprint)
+                || copy.history.set_aside_by().is_some_and(|replay| event.is_by(replay))
+        };
+        let latest = events.iter().filter(is_taken).map(|event| event.order.saturating_sub(1)).min();
+        copy.failed.unwrap_or_default().saturating_mul(1_000).min(latest.unwrap_or(u64::MAX)).max(earliest)
+    }
+
+    fn add_failures(&self, events: &mut Vec<OrderedEvent>) {
+        let mut failures = BTreeSet::new();
+        for copy in self.copies.iter().filter(|copy| failures.insert((copy.history.replays, copy.failed))) {
+            let kind =
+                if copy.history.replays == 0 { StoryEventKind::Failed } else { StoryEventKind::FailedAgain };
+            let mut failure = OrderedEvent::undated(kind, Self::order_of_failure(copy, events));
+            failure.event.time = copy.failed.map(|seconds| from_epoch_millis(seconds.saturating_mul(1_000)));
+            failure.event.error = Some(copy.error.clone());
+            events.push(failure);
+        }
+        let (Some(first), Some(last)) = (self.copies.first(), self.copies.last()) else { return };
+        if let Some(time) = first.history.first_failure.filter(|_| first.history.replays > 0) {
+            events.push(OrderedEvent {
+                order: 0,
+                ..OrderedEvent::new(StoryEventKind::Failed, time, StoryActor::default())
+            });
+        }
+        let Some(replayed) = &last.history.replayed else { return };
+        let last_replay =
+            events.iter().find(|event| event.is_by(&replayed.replay)).map_or(0, |event| event.order);
+        let is_earlier_replay = |event: &&OrderedEvent| {
+            event.order <= last_replay
+                && matches!(event.state_after(), Some(StoryState::Replayed | StoryState::Removed))
+        };
+        if (events.iter().filter(is_earlier_replay).count() as u64) < last.history.replays {
+            events
+                .push(OrderedEvent::undated(StoryEventKind::ReplayedEarlier, last_replay.saturating_sub(1)));
+        }
+    }
+
+    /// The ledger records neither the kind of a move, nor its time, nor its user.
+    fn add_unrecorded_removals(&self, events: &mut Vec<OrderedEvent>) {
+        for copy in self.copies.iter().rev().filter(|copy| copy.place == CopyPlace::Settled) {
+            let restored = self.restores_of(copy).map(|restore| to_epoch_millis(restore.time)).max();
+            let waiting_since = Self::order_of_failure(copy, events).max(restored.unwrap_or_default());
+            let has_later_copy = self.copies.iter().any(|other| other.history.replays > copy.history.replays);
+            let has_later_move =
+                events.iter().any(|event| event.state_after().is_some() && event.order > waiting_since);
+            if !has_later_move && (restored.is_some() || !has_later_copy) {
+                let removed = OrderedEvent::undated(StoryEventKind::Removed, waiting_since.saturating_add(1));
+                events.push(OrderedEvent { taken: Some(copy.fingerprint), ..removed });
+            }
+        }
+    }
+
+    /// An archive needs no export, and a settled record leaves no second copy.
+    fn find_undo(&self, last_move: &OrderedEvent) -> Option<UndoSource> {
+        let is_taken = |copy: &MessageCopy| last_move.taken == Some(copy.fingerprint);
+        let rank = |copy: &MessageCopy| match copy.place {
+            CopyPlace::Archive(_) if is_taken(copy) => Some(3),
+            CopyPlace::Settled if is_taken(copy) || last_move.taken.is_none() => Some(2),
+            CopyPlace::Originals(_) if last_move.is_by(copy.history.set_aside_by()?) => Some(1),
+            _ => None,
+        };
+        let (_, copy) =
+            self.copies.iter().filter_map(|copy| Some((rank(copy)?, copy))).max_by_key(|(rank, _)| *rank)?;
+        Some(UndoSource { place: copy.place.clone(), fingerprint: copy.fingerprint, id: copy.id.clone() })
+    }
+}

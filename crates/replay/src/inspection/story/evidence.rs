@@ -1,0 +1,236 @@
+//! Collects the evidence about the messages that a search matches, in bounded memory, and groups it by message.
+
+use std::collections::{HashMap, HashSet};
+
+use jiff::Timestamp;
+
+use super::copy::{CopyPlace, MessageCopy, StoryLink};
+use super::events::MessageEvidence;
+use super::{MessageStory, StoryActor, StoryEventKind};
+use crate::capabilities::Capabilities;
+use crate::message::fingerprint::Fingerprint;
+use crate::run::to_epoch_millis;
+
+/// A search with more matching copies and audit records is not about one message.
+pub const MAX_MATCHES: usize = 100;
+/// The limit for all evidence, which includes what is only linked to a match.
+const MAX_EVIDENCE: usize = 1_000;
+const MAX_CANDIDATES: usize = 20_000;
+
+/// An audit record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecordedMove {
+    pub kind: StoryEventKind,
+    pub time: Timestamp,
+    pub actor: StoryActor,
+    pub message_id: Option<String>,
+    /// Of the copy that has left its queue.
+    pub fingerprint: Option<Fingerprint>,
+    /// Of the copy that was published.
+    pub replay_id: Option<String>,
+}
+
+/// What a replay does to all its messages. It explains a header for which no audit record is found.
+#[derive(Debug)]
+pub(super) struct KnownReplay {
+    /// In milliseconds since 1970. An earlier header is from another replay with this name.
+    pub(super) created: u64,
+    pub(super) kind: StoryEventKind,
+    pub(super) actor: StoryActor,
+}
+
+#[derive(Debug)]
+pub(super) struct RecordedRestore {
+    pub(super) fingerprint: Fingerprint,
+    pub(super) time: Timestamp,
+    pub(super) by: String,
+}
+
+/// Add all copies first, and then the audit records, the oldest first.
+#[derive(Debug)]
+pub struct StoryEvidence {
+    /// Whether all copies of a message have the same id. Elsewhere an id is a position.
+    has_lasting_ids: bool,
+    copies: Vec<MessageCopy>,
+    /// Replayed or restored copies that don't match. An edit or a new id can be the reason.
+    candidates: Vec<MessageCopy>,
+    moves: Vec<RecordedMove>,
+    links: HashSet<StoryLink>,
+    /// Whether a candidate may have one of `links`.
+    has_new_links: bool,
+    replays: HashMap<String, KnownReplay>,
+    restores: Vec<RecordedRestore>,
+    matches: usize,
+    has_dropped_matches: bool,
+    has_dropped_candidates: bool,
+}
+
+impl StoryEvidence {
+    pub fn new(broker: Capabilities) -> Self {
+        Self {
+            has_lasting_ids: !broker.has_ledger && !broker.has_collector,
+            copies: Vec::new(),
+            candidates: Vec::new(),
+            moves: Vec::new(),
+            links: HashSet::new(),
+            has_new_links: false,
+            replays: HashMap::new(),
+            restores: Vec::new(),
+            matches: 0,
+            has_dropped_matches: false,
+            has_dropped_candidates: false,
+        }
+    }
+
+    /// Whether there were more matches than it keeps.
+    pub fn has_dropped_matches(&self) -> bool {
+        self.has_dropped_matches
+    }
+
+    /// Whether a later copy that does not match may be missing from a story.
+    pub fn has_dropped_candidates(&self) -> bool {
+        self.has_dropped_candidates
+    }
+
+    /// `read` is called only if there is room for the copy. A copy without a match is of use only with a history.
+    pub fn add_copy(&mut self, is_match: bool, has_history: bool, read: impl FnOnce() -> MessageCopy) {
+        if is_match && self.take_match() {
+            self.keep_copy(read());
+        } else if has_history && self.candidates.len() < MAX_CANDIDATES {
+            self.candidates.push(read());
+            self.has_new_links = true;
+        } else {
+            self.has_dropped_candidates |= has_history;
+        }
+    }
+
+    pub fn add_move(&mut self, recorded: RecordedMove, is_match: bool) {
+        self.keep_linked_candidates();
+        let links = self.links_of_move(&recorded);
+        let is_linked = links.iter().any(|link| self.links.contains(link));
+        // A worker that was killed can record a move twice.
+        let is_repeated = |known: &RecordedMove| {
+            known.actor.replay == recorded.actor.replay
+                && known.fingerprint == recorded.fingerprint
+                && known.message_id == recorded.message_id
+        };
+        if is_linked && self.moves.iter().any(is_repeated) {
+            return;
+        }
+        if (is_linked || is_match && self.take_match()) && self.has_room() {
+            self.links.extend(links);
+            self.has_new_links = true;
+            self.moves.push(recorded);
+        }
+    }
+
+    pub fn add_replay(&mut self, created: Timestamp, kind: StoryEventKind, actor: StoryActor) {
+        let name = actor.replay.clone().unwrap_or_default();
+        self.replays.insert(name, KnownReplay { created: to_epoch_millis(created), kind, actor });
+    }
+
+    /// The ids of the copies in a log, for which [`Self::add_restore`] applies.
+    pub fn logged_ids(&mut self) -> Vec<String> {
+        self.keep_linked_candidates();
+        self.logged_copies().filter_map(|copy| copy.id.clone()).collect()
+    }
+
+    pub fn add_restore(&mut self, id: &str, time: Timestamp, by: String) {
+        let fingerprint =
+            self.logged_copies().find(|copy| copy.id.as_deref() == Some(id)).map(|copy| copy.fingerprint);
+        self.restores.extend(fingerprint.map(|fingerprint| RecordedRestore { fingerprint, time, by }));
+    }
+
+    /// One story for each message that has done more than fail and wait in `searched_queue`. The most recent is first.
+    pub fn into_stories(mut self, searched_queue: &str) -> Vec<MessageStory> {
+        self.keep_linked_candidates();
+        let stories = self.group().into_iter().filter_map(|evidence| evidence.into_story(searched_queue));
+        let mut stories = Vec::from_iter(stories);
+        stories
+            .sort_by_key(|story| std::cmp::Reverse(story.events.iter().filter_map(|event| event.time).max()));
+        stories
+    }
+
+    fn logged_copies(&self) -> impl Iterator<Item = &MessageCopy> {
+        self.copies.iter().filter(|copy| matches!(copy.place, CopyPlace::Queue(_) | CopyPlace::Settled))
+    }
+
+    fn take_match(&mut self) -> bool {
+        self.matches += 1;
+        self.has_dropped_matches |= self.matches > MAX_MATCHES;
+        self.matches <= MAX_MATCHES
+    }
+
+    fn has_room(&mut self) -> bool {
+        let has_room = self.copies.len() + self.moves.len() < MAX_EVIDENCE;
+        self.has_dropped_matches |= !has_room;
+        has_room
+    }
+
+    fn keep_copy(&mut self, copy: MessageCopy) {
+        if self.has_room() {
+            self.links.extend(self.links_of_copy(&copy));
+            self.has_new_links = true;
+            self.copies.push(copy);
+        }
+    }
+
+    fn keep_linked_candidates(&mut self) {
+        while std::mem::take(&mut self.has_new_links) {
+            let is_linked =
+                |copy: &mut MessageCopy| copy.exact_links().any(|link| self.links.contains(&link));
+            for copy in Vec::from_iter(self.candidates.extract_if(.., is_linked)) {
+                self.keep_copy(copy);
+            }
+        }
+    }
+
+    fn link_of_id(&self, id: Option<&str>) -> Option<StoryLink> {
+        id.filter(|_| self.has_lasting_ids).and_then(StoryLink::of_message_id)
+    }
+
+    fn links_of_copy(&self, copy: &MessageCopy) -> Vec<StoryLink> {
+        copy.exact_links().chain(self.link_of_id(copy.id.as_deref())).collect()
+    }
+
+    fn links_of_move(&self, recorded: &RecordedMove) -> Vec<StoryLink> {
+        let links = [
+            recorded.fingerprint.map(StoryLink::of_fingerprint),
+            recorded.replay_id.as_deref().map(StoryLink::of_replay_id),
+            self.link_of_id(recorded.message_id.as_deref()),
+        ];
+        links.into_iter().flatten().collect()
+    }
+
+    fn group(&self) -> Vec<MessageEvidence<'_>> {
+        let is_recorded =
+            |copy: &MessageCopy| self.moves.iter().any(|one| one.fingerprint == Some(copy.fingerprint));
+        let copies = self
+            .copies
+            .iter()
+            .filter(|copy| !matches!(copy.place, CopyPlace::Archive(_)) || is_recorded(copy));
+        let copies = copies.map(|copy| (self.links_of_copy(copy), Some(copy), None));
+        let moves = self.moves.iter().map(|recorded| (self.links_of_move(recorded), None, Some(recorded)));
+        let mut groups: Vec<(HashSet<StoryLink>, MessageEvidence<'_>)> = Vec::new();
+        for (links, copy, recorded) in copies.chain(moves) {
+            let mut all_links = HashSet::from_iter(links.iter().copied());
+            let mut joined = MessageEvidence {
+                copies: Vec::new(),
+                moves: Vec::new(),
+                replays: &self.replays,
+                restores: &self.restores,
+            };
+            for (known, other) in
+                groups.extract_if(.., |(known, _)| links.iter().any(|link| known.contains(link)))
+            {
+                all_links.extend(known);
+                joined.copies.extend(other.copies);
+                joined.moves.extend(other.moves);
+            }
+            joined.copies.extend(copy);
+            joined.moves.extend(recorded);
+            groups.push((all_links, joined));
+        }
+        groups.into_iter().map(|(_, evidence)| evidence).collect()
+    }
+}

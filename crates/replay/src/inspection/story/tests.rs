@@ -1,0 +1,213 @@
+use super::StoryEventKind::{Discarded, Edited, Replayed};
+use super::*;
+use crate::capabilities::Capabilities;
+use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::dead_letter::rewrite::header;
+use crate::kafka::record::Record;
+use crate::message::{HeaderValue, Message};
+
+const DLQ: &str = "dead";
+const START: u64 = 1_800_000_000;
+
+fn at(seconds: u64) -> Timestamp {
+    Timestamp::from_second((START + seconds).cast_signed()).unwrap()
+}
+
+fn with(mut message: Message, headers: &[(&str, &str)]) -> Message {
+    let headers = headers.iter().map(|(name, value)| ((*name).to_owned(), HeaderValue::from(*value)));
+    message.properties.headers.get_or_insert_default().extend(headers);
+    message
+}
+
+fn millis(seconds: u64) -> String {
+    at(seconds).as_millisecond().to_string()
+}
+
+fn failed(body: &str, seconds: u64, error: &str) -> Message {
+    let message = Message { body: body.into(), ..Message::default() };
+    with(message, &[("x-error-type", error), ("x-error-time", &millis(seconds))])
+}
+
+fn record(offset: i64, seconds: u64) -> Message {
+    let timestamp = at(seconds).as_millisecond();
+    let record = Record { offset, timestamp, value: Some(b"order".to_vec()), ..Record::default() };
+    with(record.into_message(DLQ, "id"), &[("x-error-type", "Timeout")])
+}
+
+/// The replay id is the name of the replay.
+fn replayed(message: Message, replay: &str, seconds: u64, count: &str) -> Message {
+    let headers = [
+        (header::ID, replay),
+        (header::REQUEST, replay),
+        (header::AT, &millis(seconds)),
+        (header::COUNT, count),
+    ];
+    with(message, &headers)
+}
+
+fn kept(message: Message, replay: &str, seconds: u64) -> Message {
+    with(message, &[(header::SET_ASIDE_BY, replay), (header::SET_ASIDE_AT, &millis(seconds))])
+}
+
+fn waiting() -> CopyPlace {
+    CopyPlace::Queue(DLQ.to_owned())
+}
+
+fn add(evidence: &mut StoryEvidence, message: &Message, place: CopyPlace, is_match: bool) {
+    let queues = PipelineQueues::default();
+    let read =
+        || MessageCopy::read(message, Fingerprint::of(message), place, FailureContext::built_in(&queues));
+    evidence.add_copy(is_match, CopyHistory::exists(message), read);
+}
+
+fn ann(replay: &str) -> StoryActor {
+    StoryActor {
+        replay: Some(replay.to_owned()),
+        requested_by: Some("ann".to_owned()),
+        ..StoryActor::default()
+    }
+}
+
+fn moved(message: &Message, kind: StoryEventKind, replay: &str, seconds: u64) -> RecordedMove {
+    RecordedMove {
+        kind,
+        time: at(seconds),
+        actor: ann(replay),
+        message_id: message.properties.message_id.clone(),
+        fingerprint: Some(Fingerprint::of(message)),
+        replay_id: (kind != Discarded).then(|| replay.to_owned()),
+    }
+}
+
+#[track_caller]
+fn only_story(evidence: StoryEvidence) -> (MessageStory, Vec<String>) {
+    let [story] = evidence.into_stories(DLQ).try_into().unwrap();
+    let lines = story.events.iter().map(StoryEvent::describe).collect();
+    (story, lines)
+}
+
+#[test]
+fn message_that_has_only_failed_needs_no_story() {
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    add(&mut evidence, &failed("a", 0, "Timeout"), waiting(), true);
+    assert_eq!(evidence.into_stories(DLQ), []);
+}
+
+#[test]
+fn edited_message_that_no_longer_matches_is_found_to_have_failed_again() {
+    let first = failed("4711", 0, "Timeout");
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    add(&mut evidence, &replayed(failed("0815", 10, "KeyError"), "r1", 10, "1"), waiting(), false);
+    add(&mut evidence, &replayed(failed("other", 10, "KeyError"), "r2", 10, "1"), waiting(), false);
+    add(&mut evidence, &first, CopyPlace::Archive("file".to_owned()), true);
+    evidence.add_move(moved(&first, Edited, "r1", 11), false);
+    evidence.add_move(moved(&first, Edited, "r1", 12), false);
+
+    let (story, lines) = only_story(evidence);
+
+    assert_eq!(lines, ["Failed: Timeout", "Edited and replayed by ann", "Failed again: KeyError"]);
+    assert_eq!((story.describe_state().as_str(), story.undo), ("waits in dead", None));
+}
+
+#[test]
+fn archive_without_an_audit_record_proves_nothing() {
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    add(&mut evidence, &failed("a", 0, "Timeout"), CopyPlace::Archive("file".to_owned()), true);
+    assert_eq!(evidence.into_stories(DLQ), []);
+}
+
+#[test]
+fn headers_alone_tell_the_last_replay_and_admit_earlier_ones() {
+    let message = replayed(failed("a", 20, "Timeout"), "r2", 15, "2");
+    let message = with(message, &[("x-redrive-origin-time", &millis(0))]);
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    add(&mut evidence, &message, waiting(), true);
+    evidence.add_replay(at(16), Replayed, ann("r2"));
+
+    let (story, lines) = only_story(evidence);
+
+    // The known replay is a later one with the same name.
+    assert_eq!(
+        lines,
+        ["Failed", "Further replays, of which no record was found", "Replayed", "Failed again: Timeout"]
+    );
+    let times = Vec::from_iter(story.events.iter().map(|event| event.time));
+    assert_eq!(times, [Some(at(0)), None, Some(at(15)), Some(at(20))]);
+}
+
+#[test]
+fn kept_original_is_explained_by_its_replay_and_undoes_only_a_discard() {
+    let original = kept(failed("a", 0, "Timeout"), "r1", 5);
+    for (kind, state, can_undo) in [
+        (Some(Discarded), StoryState::Discarded, true),
+        (Some(Replayed), StoryState::Replayed, false),
+        (None, StoryState::Removed, true),
+    ] {
+        let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+        add(&mut evidence, &original, CopyPlace::Originals("kept".to_owned()), true);
+        kind.into_iter().for_each(|kind| evidence.add_replay(at(4), kind, ann("r1")));
+        let (story, _) = only_story(evidence);
+        assert_eq!((story.state, story.undo.is_some()), (state, can_undo));
+    }
+}
+
+#[test]
+fn audit_record_alone_tells_a_move_without_an_undo() {
+    let mut message = failed("a", 0, "Timeout");
+    message.properties.message_id = Some("m1".to_owned());
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    evidence.add_move(moved(&failed("b", 0, "Timeout"), Discarded, "r1", 5), false);
+    evidence.add_move(moved(&message, Discarded, "r1", 5), true);
+
+    let (story, lines) = only_story(evidence);
+
+    assert_eq!(lines, ["Discarded by ann"]);
+    assert_eq!((story.name().as_str(), story.undo), ("m1", None));
+}
+
+#[test]
+fn settled_record_is_joined_with_its_return_without_an_audit_record() {
+    let again = with(replayed(record(7, 30), "r1", 20, "1"), &[("x-redrive-origin-timestamp", &millis(0))]);
+    let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
+    add(&mut evidence, &record(0, 0), CopyPlace::Settled, true);
+    add(&mut evidence, &again, CopyPlace::Settled, false);
+
+    let (story, lines) = only_story(evidence);
+
+    let unknown = "Replayed or discarded: no audit record was found";
+    assert_eq!(lines, ["Failed: Timeout", "Replayed", "Failed again: Timeout", unknown]);
+    assert_eq!(story.undo.unwrap().id.as_deref(), Some("0:7"));
+}
+
+#[test]
+fn discard_is_not_the_last_state_of_a_record_that_was_reopened_and_settled_again() {
+    let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
+    add(&mut evidence, &record(0, 0), CopyPlace::Settled, true);
+    evidence.add_move(moved(&record(0, 0), Discarded, "r1", 5), false);
+    assert_eq!(evidence.logged_ids(), ["0:0"]);
+    evidence.add_restore("0:0", at(9), "bob".to_owned());
+
+    let (story, lines) = only_story(evidence);
+
+    assert_eq!(lines[1..3], ["Discarded by ann", "Restored by bob"]);
+    assert_eq!(story.state, StoryState::Removed);
+}
+
+#[test]
+fn failure_precedes_its_discard_even_if_the_producers_clock_is_ahead() {
+    let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
+    add(&mut evidence, &record(0, 900), CopyPlace::Settled, true);
+    evidence.add_move(moved(&record(0, 900), Discarded, "r1", 5), false);
+    assert_eq!(only_story(evidence).1, ["Failed: Timeout", "Discarded by ann"]);
+}
+
+#[test]
+fn broad_search_keeps_a_bounded_number_of_stories_and_reports_that() {
+    let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
+    for number in 0..2 * MAX_MATCHES as u64 {
+        add(&mut evidence, &record(number.cast_signed(), number), CopyPlace::Settled, true);
+    }
+    assert!(evidence.has_dropped_matches());
+    assert_eq!(evidence.into_stories(DLQ).len(), MAX_MATCHES);
+}

@@ -16,6 +16,7 @@ use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::{SearchGaps, SearchMatch, TextSearch};
+use redrive_replay::inspection::story::{CopyPlace, StoryEvidence};
 use redrive_replay::message::body::schema;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, death};
@@ -36,6 +37,7 @@ use super::retries::{
     ApplicationRetries, RetryCount, count_consumer_retries, count_retries, needs_routes, shows_all_failures,
     unsearched_retries,
 };
+use super::story::add_copy;
 use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
 use crate::replay_worker::clock::epoch_millis;
@@ -74,6 +76,8 @@ pub(crate) async fn inspect(
     let queue = open.state().filter(|queue| !queue.is_stream);
     let mut counter = InspectionCounter::new(&readable, request, epoch_millis());
     counter.report.capabilities = broker.capabilities();
+    let is_search = counter.request.search.is_some() || counter.request.message_id.is_some();
+    counter.report.evidence = is_search.then(|| StoryEvidence::new(broker.capabilities()));
     counter.report.is_unlocked = queue.is_some() && !open.has_lock();
     let scan = open.scan(counter.request.scan_limit, stop, counter).await;
     let messages = queue.and(open.ready());
@@ -255,54 +259,67 @@ impl InspectionCounter {
 
 impl MessageVisitor for InspectionCounter {
     fn visit(&mut self, mut message: Message) {
+        let fingerprint = self.report.evidence.as_ref().map(|_| Fingerprint::of(&message));
+        let is_match = self.examine(&mut message);
+        if let Some((evidence, fingerprint)) = self.report.evidence.as_mut().zip(fingerprint) {
+            let place = CopyPlace::Queue(self.queue.name.clone());
+            add_copy(evidence, &self.queue, &message, fingerprint, &place, is_match);
+        }
+    }
+}
+
+impl InspectionCounter {
+    /// Removes the message's foreign headers, and counts it. Returns whether it matches the request.
+    fn examine(&mut self, message: &mut Message) -> bool {
         let InspectRequest { message_id, samples, search, .. } = &self.request;
         let is_selected = message_id.is_none() || *message_id == message.properties.message_id;
         let sample_fingerprint =
-            (is_selected && self.report.oldest.len() < *samples).then(|| Fingerprint::of(&message));
+            (is_selected && self.report.oldest.len() < *samples).then(|| Fingerprint::of(message));
         let context = self.queue.failure_context();
-        context.queues.remove_foreign_headers(&mut message);
+        context.queues.remove_foreign_headers(message);
         self.report.read += 1;
-        self.oldest_send.add(&message);
+        self.oldest_send.add(message);
         self.report.redelivery_warning =
-            self.report.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
+            self.report.redelivery_warning.take().or_else(|| framework::redelivery_warning(message));
         if !is_selected {
             self.report.with_other_ids += 1;
-            return;
+            return false;
         }
-        if context.is_hidden(&message) {
+        if context.is_hidden(message) {
             self.report.of_other_queues += 1;
-            return;
+            return false;
         }
         if let Some(id) = &self.request.cause
-            && !CauseVariant::read(&message, &Cause::read(&message, context), context.frameworks)
+            && !CauseVariant::read(message, &Cause::read(message, context), context.frameworks)
                 .id
                 .starts_with(id)
         {
             self.report.without_match += 1;
-            return;
+            return false;
         }
         if self.rules.with_bodies
-            && let Err(failure) = schema::decode(&message)
-            && !context.has_unknown_queue(&message)
+            && let Err(failure) = schema::decode(message)
+            && !context.has_unknown_queue(message)
         {
             *self.report.undecoded_bodies.entry(failure.to_string()).or_default() += 1;
         }
-        let matched = match search.as_ref().map(|search| self.queue.search(search, &message)).transpose() {
+        let matched = match search.as_ref().map(|search| self.queue.search(search, message)).transpose() {
             Ok(matched) => matched,
             Err(gaps) => {
                 self.report.without_match += 1;
                 self.search_gaps += gaps;
-                return;
+                return false;
             }
         };
-        self.report.work_queue_unknown += u64::from(context.has_unknown_queue(&message));
+        self.report.work_queue_unknown += u64::from(context.has_unknown_queue(message));
         if let Some(fingerprint) = sample_fingerprint {
-            self.add_sample(&message, fingerprint, matched);
+            self.add_sample(message, fingerprint, matched);
         }
-        if death::is_after(&message, self.now) {
+        if death::is_after(message, self.now) {
             self.report.later += 1;
         } else {
-            self.count(&message);
+            self.count(message);
         }
+        true
     }
 }

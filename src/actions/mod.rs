@@ -34,6 +34,7 @@ pub(crate) mod replay_result;
 pub(crate) mod restore;
 pub(crate) mod retries;
 pub(crate) mod rights;
+pub(crate) mod story;
 
 /// Names the field manager of a user's change. Flux removes the fields of managers whose name begins with `kubectl`.
 pub(crate) fn patch_parameters() -> kube::api::PatchParams {

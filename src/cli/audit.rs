@@ -8,6 +8,7 @@ use super::broker_access::{BrokerAccess, BrokerAccessError};
 use super::cluster::{Cluster, ClusterError};
 use super::{CommandError, CommandOutcome, fail, print, version};
 use crate::actions::audit::{AuditCoverage, needs_stream, read_records};
+use crate::actions::cluster::Connected;
 use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
 use crate::api::DlqReplay;
@@ -121,9 +122,7 @@ async fn find_stream(arguments: &AuditArguments) -> Result<AuditAddress, AuditCo
         return Ok(AuditAddress { endpoint, location });
     }
     let cluster = arguments.cluster.connect().await.map_err(AuditCommandError::ListOperators)?;
-    let operators = version::deployments(&cluster).await.map_err(AuditCommandError::ListOperators)?;
-    let streams: Vec<_> =
-        operators.iter().filter_map(|one| one.namespace().zip(version::audit_settings(one))).collect();
+    let streams = list_streams(&cluster).await.map_err(AuditCommandError::ListOperators)?;
     let [(namespace, (location, secret))] = streams.as_slice() else {
         return Err(AuditCommandError::NoSingleStream(streams.len()));
     };
@@ -133,6 +132,22 @@ async fn find_stream(arguments: &AuditArguments) -> Result<AuditAddress, AuditCo
             from_secret(&cluster, namespace, secret).await.map_err(BrokerAccessError::from_credentials)?
         }
     };
+    Ok(AuditAddress { endpoint, location: location.clone() })
+}
+
+/// The namespace, the location and the Secret of each operator's audit stream.
+async fn list_streams(cluster: &Connected) -> Result<Vec<(String, (String, String))>, ClusterError> {
+    let operators = version::deployments(cluster).await?;
+    Ok(operators.iter().filter_map(|one| one.namespace().zip(version::audit_settings(one))).collect())
+}
+
+/// The stream of the only operator that has one, or why there is none to read.
+pub(super) async fn find_operators_stream(cluster: &Connected) -> Result<AuditAddress, String> {
+    let streams = list_streams(cluster).await.map_err(|error| error.to_string())?;
+    let [(namespace, (location, secret))] = streams.as_slice() else {
+        return Err(format!("{} installed operators have one: read it with redrive audit", streams.len()));
+    };
+    let endpoint = from_secret(cluster, namespace, secret).await.map_err(|error| error.to_string())?;
     Ok(AuditAddress { endpoint, location: location.clone() })
 }
 

@@ -2,6 +2,7 @@
 
 mod commands;
 mod recovery;
+mod story;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -11,8 +12,10 @@ use std::io::IsTerminal as _;
 use redrive_replay::cause::cause_of_id;
 use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::search::{TextSearch, TextSearchError};
+use serde::Serialize;
 
 use self::commands::InspectCommands;
+use self::story::ShownHistory;
 use super::broker_access::{BrokerAccess, check_message_ids};
 use super::cluster::Cluster;
 use super::escape::clean;
@@ -23,6 +26,7 @@ use super::replay::{Ending, failed};
 use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::story::StoryQuery;
 use crate::api::PolicyNeed;
 use crate::brokers::interface::ScanError;
 
@@ -40,6 +44,9 @@ headers in the pipeline's replayPolicy.visibleHeaders and auditHeaders. Counts
 by dead-letter reason, origin, age and error type follow. On a terminal the
 command shows one screen, unless you add --details.
 
+With --search or --message-id it also tells what has happened to each match,
+even if that has left the queue: see docs/guides/find-a-message.md.
+
 With --broker and --queue the command needs neither a cluster nor a pipeline.
 
 With a pipeline it uses the pipeline's Secret if you may read it, and forwards
@@ -50,7 +57,8 @@ REDRIVE_BROKER_PASSWORD. Without either, let the operator read the queue:
 
 Exit codes:
   0  the queue was read
-  1  an error, or no message matches --cause, --message-id or --search
+  1  an error, or no message in the queue matches --cause, --message-id or
+     --search
 
 Examples:
   redrive inspect --broker http://ann@localhost:15672 --vhost shop \\
@@ -162,6 +170,7 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
     let is_short =
         arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
     let request = arguments.to_request(&chosen, is_short)?;
+    let query = StoryQuery { message_id: request.message_id.clone(), search: request.search.clone() };
     let mut needs = vec![PolicyNeed::Bodies, PolicyNeed::AllHeaders];
     needs.extend(request.search.as_ref().and_then(PolicyNeed::key_for));
     let report = inspect::inspect(&chosen.queue, request, &*chosen.broker.client(), &chosen.stop).await;
@@ -186,11 +195,45 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
     if report.search.is_some() && report.shown() == 0 {
         chosen.suggest_settings(&needs, &arguments.cluster);
     }
-    arguments.require_match(&report)?;
-    let commands = arguments.to_commands(&chosen, &report);
-    let text = describe(&mut report, &commands, is_short);
-    let outcome = arguments.output.print(&report, &text);
-    Ok(if outcome == CommandOutcome::Failed { Ending::Failed } else { Ending::Good })
+    let history = arguments.search_history(&chosen, query, &mut report).await;
+    if chosen.stop.is_cancelled() {
+        return Err(chosen.explain(ScanError::Cancelled, &arguments.broker).into());
+    }
+    print_report(arguments, &chosen, report, history, is_short)
+}
+
+#[derive(Serialize)]
+struct InspectOutput {
+    #[serde(flatten)]
+    report: InspectReport,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    history: Option<ShownHistory>,
+}
+
+/// Scripts rely on the exit code to tell whether the queue has a match, so a story does not change it.
+fn print_report(
+    arguments: &InspectArguments,
+    chosen: &ChosenQueue,
+    mut report: InspectReport,
+    history: Option<ShownHistory>,
+    is_short: bool,
+) -> Result<Ending, CommandError> {
+    let gaps = report.search.as_ref().map(|search| search.not_searched.clone()).unwrap_or_default();
+    let places = history.as_ref().map(|history| history.describe_places(&gaps)).unwrap_or_default();
+    let stories = history.as_ref().map(|history| history.describe_stories(is_short)).unwrap_or_default();
+    let (text, ending) = match arguments.require_match(&report, &places) {
+        Ok(()) => {
+            let commands = arguments.to_commands(chosen, &report);
+            (describe(&mut report, &commands, is_short) + &stories + "\n" + &places, Ending::Good)
+        }
+        Err(error) if !history.as_ref().is_some_and(ShownHistory::has_stories) => return Err(error.into()),
+        Err(_) => {
+            report.strings_mut().for_each(|text| *text = clean(text));
+            (text::without_match(&report, &stories, &places), Ending::Failed)
+        }
+    };
+    let outcome = arguments.output.print(&InspectOutput { report, history }, &text);
+    Ok(if outcome == CommandOutcome::Failed { Ending::Failed } else { ending })
 }
 
 /// Completes the report for output, and returns its text.
@@ -235,15 +278,15 @@ impl InspectArguments {
         })
     }
 
-    /// Fails if no message matches `--message-id`, `--cause` or `--search`.
-    fn require_match(&self, report: &InspectReport) -> Result<(), InspectError> {
+    /// Fails if no message matches `--message-id`, `--cause` or `--search`. `places` names where else it has searched.
+    fn require_match(&self, report: &InspectReport, places: &str) -> Result<(), InspectError> {
         let read = report.read;
         if let Some(id) = self.message_id.clone().filter(|_| report.with_other_ids == read) {
             return Err(InspectError::NoSuchId {
                 noun: report.capabilities.words.message,
                 id,
                 read,
-                gaps: text::not_read(report),
+                gaps: places.to_owned() + &text::not_read(report),
             });
         }
         if let Some(cause) = self.cause.clone().filter(|_| report.shown() == 0) {
@@ -258,7 +301,7 @@ impl InspectArguments {
             return Err(InspectError::NoMatch {
                 plural: report.capabilities.words.messages,
                 searched: report.without_match,
-                gaps: text::not_searched(report),
+                gaps: places.to_owned() + &text::not_searched(report),
             });
         }
         Ok(())

@@ -60,7 +60,7 @@ pub(super) struct QueueArguments {
     parking_lot: bool,
 
     /// Use this queue or topic of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
-    /// deadLetter.additionalQueues. The URL or ARN of an SQS queue needs no --broker. On NATS, write STREAM/CONSUMER.
+    /// deadLetter.additionalQueues, or its replayPolicy.originalsQueue. The URL or ARN of an SQS queue needs no --broker. On NATS, write STREAM/CONSUMER.
     #[arg(long, alias = "topic", value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 
@@ -133,8 +133,14 @@ impl QueueArguments {
                         .map_or(ReplayFrom::DeadLetter {}, |name| ReplayFrom::Queue(TargetQueue { name })),
                 ),
             };
+            let originals =
+                pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.originals_queue.as_ref());
+            let originals = originals.filter(|name| {
+                self.queue.as_ref() == Some(name) && !pipeline.dead_letter_queues().contains(&name.as_str())
+            });
+            let from = if originals.is_some() { ReplayFrom::DeadLetter {} } else { from };
             let mut queue = match ReadableQueue::of_pipeline(&cluster, &pipeline, &from).await {
-                Ok(queue) => queue,
+                Ok(queue) => ReadableQueue { name: originals.cloned().unwrap_or(queue.name), ..queue },
                 Err(ReadableQueueError::Cluster(error)) => return Err(error.into()),
                 Err(source) => return Err(QueueAccessError::NotInPipeline { flag, source }.into()),
             };
@@ -190,6 +196,29 @@ impl QueueAccess {
                 .with([("--work-queue", "QUEUE"), ("--dlq", queue.name.as_str())]),
         };
         command.with([("--for", "FRAMEWORK")])
+    }
+
+    /// False for the other queues of a pipeline, such as its parking lot.
+    pub(super) fn is_dead_letter_queue(&self) -> bool {
+        let QueueArguments { pipeline, quarantine, parking_lot, queue, .. } = &self.source;
+        pipeline.is_none() || quarantine.is_none() && !parking_lot && queue.is_none()
+    }
+
+    /// An `export` or a `restore` of `name`, which is the dead-letter `queue` or another queue of its pipeline.
+    pub(super) fn command_on(
+        &self,
+        words: &[&str],
+        queue: &ReadableQueue,
+        name: &str,
+        access: &BrokerAccess,
+        cluster: &Cluster,
+    ) -> SuggestedCommand {
+        let Some(pipeline) = &self.source.pipeline else {
+            return access.command_with(words, &queue.vhost, name);
+        };
+        let other = if name == queue.name { "" } else { name };
+        let command = access.command_with(&[words, &[pipeline]].concat(), "", other);
+        command.with(cluster.flags())
     }
 
     /// The start of a command that replays messages of this queue.

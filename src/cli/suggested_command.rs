@@ -33,6 +33,12 @@ impl SuggestedCommand {
         self
     }
 
+    pub(super) fn pipe(mut self, mut reader: Self) -> Self {
+        reader.0[0].insert_str(0, "| ");
+        self.0.extend(reader.0);
+        self
+    }
+
     /// Formats the command indented, with continuation lines if it is too wide.
     pub(super) fn to_block(&self) -> String {
         let mut lines: Vec<String> = Vec::new();

@@ -100,6 +100,7 @@ mod soak;
 mod sqs_pipeline;
 mod status_command;
 mod stop;
+mod story;
 mod stranded;
 mod support;
 mod takeover;

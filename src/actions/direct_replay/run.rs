@@ -57,11 +57,13 @@ impl DirectReplay {
         cancel: &CancellationToken,
     ) -> ReplayReason {
         let audit_file = Arc::new(AuditFile::new(audit_file.clone()));
+        let broker_id = cancel.run_until_cancelled(self.broker.id()).await.and_then(Result::ok).flatten();
         let parts = Vec::from_iter(self.parts.iter().enumerate().map(|(index, part)| RunningPart {
             index,
             part,
             store: Arc::new(MemoryStore::new(part, cancel.clone())),
             broker: self.broker.clone(),
+            broker_id: broker_id.clone(),
             audit_file: audit_file.clone(),
         }));
         let mut results = Vec::new();
@@ -128,6 +130,7 @@ struct RunningPart<'a> {
     part: &'a DirectReplayPart,
     store: Arc<MemoryStore>,
     broker: Arc<dyn Broker>,
+    broker_id: Option<String>,
     audit_file: Arc<AuditFile>,
 }
 
@@ -193,6 +196,7 @@ impl RunningPart<'_> {
                 name: replay.name_any(),
                 uid: run.rewriting.run.clone(),
             },
+            broker_id: self.broker_id.clone(),
             vhost: run.vhost.clone(),
             queue: run.from.clone(),
             requested_by: replay.spec.requested_by.clone(),

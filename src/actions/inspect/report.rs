@@ -8,6 +8,7 @@ use redrive_replay::cause::sketch::TopValues;
 use redrive_replay::dead_letter::broker_rules::MissingTarget;
 use redrive_replay::framework::CustomFrameworkRow;
 use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::inspection::story::StoryEvidence;
 use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Serialize, Serializer};
 
@@ -108,6 +109,9 @@ pub(crate) struct InspectReport {
     pub(crate) route_notes: Vec<String>,
     #[serde(skip)]
     pub(crate) capabilities: Capabilities,
+    /// For a search: the messages that its stories start from.
+    #[serde(skip)]
+    pub(crate) evidence: Option<StoryEvidence>,
 }
 
 /// The result of a search. The first matches are the report's samples.

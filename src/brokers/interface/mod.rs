@@ -56,7 +56,7 @@ pub use self::queue::LockPolicy;
 pub(crate) use self::queue::{
     DeadLetterQueue, OpenOptions, PipelineClaim, PipelineOwner, QueueState, QueueSurroundings,
 };
-pub(crate) use self::record_stream::{RecordStream, RecordStreamError};
+pub(crate) use self::record_stream::{ALL_KEYS, RecordStream, RecordStreamError};
 pub use self::scan::MessageVisitor;
 pub(crate) use self::scan::{CoveredScan, ReadResult, ScanSink};
 pub use self::scan_error::ScanError;

@@ -4,6 +4,9 @@ use futures::future::BoxFuture;
 
 use super::error::{BrokerError, ErrorSource};
 
+/// The key with which a read gets all records.
+pub(crate) const ALL_KEYS: &str = "";
+
 /// Each record has a key by which a reader can filter.
 pub(crate) trait RecordStream: Send + Sync {
     /// Declares the stream if it is missing, and returns when the broker has confirmed all records.

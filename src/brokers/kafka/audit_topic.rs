@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 
 use super::client::{Operation, RecordProducer};
 use super::cluster_view::ClusterView;
-use crate::brokers::interface::{BrokerError, RecordStream, RecordStreamError};
+use crate::brokers::interface::{ALL_KEYS, BrokerError, RecordStream, RecordStreamError};
 
 const CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")];
@@ -91,7 +91,7 @@ impl RecordStream for AuditTopic {
             let topic = client.describe_topic(&self.name).await?;
             let mut reader = client.read(&topic, client.offset_ranges(&topic).await?).await?;
             while let Some(record) = reader.next().await? {
-                if record.key.as_deref() == Some(key.as_bytes())
+                if (key == ALL_KEYS || record.key.as_deref() == Some(key.as_bytes()))
                     && let Some(value) = record.value
                 {
                     visit(value);

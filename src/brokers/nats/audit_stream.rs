@@ -13,7 +13,7 @@ use tokio::sync::Mutex;
 
 use super::client::{NatsClient, NatsError, NatsErrorKind};
 use super::streams::sizes::{fit_to_server, read_account};
-use crate::brokers::interface::{RecordStream, RecordStreamError};
+use crate::brokers::interface::{ALL_KEYS, RecordStream, RecordStreamError};
 
 const MAX_UNCONFIRMED: usize = 256;
 
@@ -108,7 +108,8 @@ impl RecordStream for NatsAuditStream {
         visit: &'a mut (dyn FnMut(Vec<u8>) + Send),
     ) -> BoxFuture<'a, Result<(), RecordStreamError>> {
         Box::pin(async move {
-            let subject = self.subject(key);
+            let subject =
+                if key == ALL_KEYS { format!("redrive.audit.{}.*", self.name) } else { self.subject(key) };
             let mut sequence = 1;
             while let Some(record) = self.client.next_message(&self.name, sequence, &subject).await? {
                 sequence = record.sequence + 1;

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Endpoint, ReadingConnection, amqp, stream};
 use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{RecordStream, RecordStreamError};
+use crate::brokers::interface::{ALL_KEYS, RecordStream, RecordStreamError};
 
 const STREAM: &str = "redrive.audit";
 
@@ -80,7 +80,7 @@ impl RecordStream for AuditStreamClient {
                 return Err(RecordStreamError::Missing { stream: STREAM, vhost: vhost.clone() });
             }
             let mut take = |message: Message| visit(message.body);
-            let filter = Some(key.to_owned());
+            let filter = (key != ALL_KEYS).then(|| key.to_owned());
             let never = CancellationToken::new();
             stream::read(&connection, STREAM, filter, u64::MAX, &never, &mut take).await.map_err(client_error)
         })

@@ -5,6 +5,7 @@ mod causes;
 use std::fmt::Write as _;
 
 use redrive_replay::framework::{CustomFrameworkRow, FrameworkColumn};
+use redrive_topology::names::counted;
 
 use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
@@ -229,6 +230,14 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
         .unwrap_or_default();
     let replayed = if commands.groups.is_empty() { them } else { "the whole group of each match" };
     format!("{out}\n{}To replay {replayed}:\n{replay}{discard}", not_searched(report))
+}
+
+/// The answer of a search whose matches have all left the queue.
+pub(super) fn without_match(report: &InspectReport, stories: &str, places: &str) -> String {
+    let words = report.capabilities.words;
+    let gaps = if report.search.is_some() { not_searched(report) } else { not_read(report) };
+    let read = counted(count(report.read), words.message);
+    format!("{}: no match among {read}\n{stories}\n{places}{gaps}", report.queue)
 }
 
 pub(super) fn not_read(report: &InspectReport) -> String {

@@ -156,6 +156,7 @@ fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &RunSettings
     AuditSubject {
         run: audited(replay),
         pipeline: audited(pipeline),
+        broker_id: None,
         vhost: pipeline.spec.vhost().to_owned(),
         queue: run.from.clone(),
         requested_by: replay.spec.requested_by.clone(),

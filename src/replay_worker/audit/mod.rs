@@ -10,6 +10,6 @@ mod status_log;
 mod trail;
 
 pub(crate) use growing_archive::GrowingArchive;
-pub(crate) use record::{AuditRecord, AuditSubject, AuditedResource};
+pub(crate) use record::{AuditRecord, AuditSubject, AuditedResource, AuditedResult};
 pub(crate) use status_log::{StatusLog, stored_records};
 pub(crate) use trail::{AuditFile, AuditTrail, Recorded, read_stream};

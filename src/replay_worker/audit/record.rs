@@ -54,6 +54,9 @@ pub(crate) enum AuditedResult {
 pub(crate) struct AuditSubject {
     pub(crate) run: AuditedResource,
     pub(crate) pipeline: AuditedResource,
+    /// Only without a cluster, where no pipeline names the broker.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) broker_id: Option<String>,
     pub(crate) vhost: String,
     pub(crate) queue: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,0 +1,142 @@
+//! Searches the places that know about messages which have left a queue, and tells the story of each match.
+//!
+//! No place is required. One that can't be read is named with the reason, and the others are still searched.
+
+mod audit;
+mod collector;
+mod files;
+mod queues;
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use redrive_replay::inspection::search::TextSearch;
+use redrive_replay::inspection::story::{MessageStory, StoryEvidence, StoryState};
+use redrive_replay::message::fingerprint::Fingerprint;
+use serde::Serialize;
+use tokio_util::sync::CancellationToken;
+
+use self::collector::StoryCollector;
+pub(crate) use self::collector::add_copy;
+pub(crate) use self::files::default_directories;
+use super::cluster::Connected;
+use super::readable_queue::ReadableQueue;
+use super::retries::unsearched_retries;
+use crate::brokers::interface::{Broker, RecordStream};
+
+/// The time for each place.
+const TIME_LIMIT: Duration = Duration::from_secs(20);
+/// With more matches in the queue itself, a search is not about one message, and no other place is read.
+pub(crate) const MAX_WAITING_MATCHES: u64 = 20;
+
+/// A message must match both.
+#[derive(Clone, PartialEq)]
+pub(crate) struct StoryQuery {
+    pub(crate) message_id: Option<String>,
+    pub(crate) search: Option<TextSearch>,
+}
+
+pub(crate) struct StorySearch<'a> {
+    pub(crate) query: StoryQuery,
+    /// The queue that the caller has searched. Its rules for hidden data apply to all places.
+    pub(crate) queue: &'a ReadableQueue,
+    pub(crate) broker: &'a dyn Broker,
+    /// The cluster of the queue's pipeline.
+    pub(crate) cluster: Option<&'a Connected>,
+    /// The operator's audit stream, or why it is not read.
+    pub(crate) audit_stream: Result<Arc<dyn RecordStream>, String>,
+    /// The directories with the archives and audit files of replays without a cluster.
+    pub(crate) directories: Vec<PathBuf>,
+    /// The maximum number of messages to read from each queue.
+    pub(crate) scan_limit: u64,
+    pub(crate) stop: &'a CancellationToken,
+}
+
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct StoryReport {
+    pub(crate) stories: Vec<MessageStory>,
+    pub(crate) searched: Vec<String>,
+    /// The places that may have further evidence, each with its reason.
+    pub(crate) not_searched: Vec<String>,
+    /// By the fingerprint of an undo's source: how it can be exported. Missing if the user may not see all of it.
+    #[serde(skip)]
+    pub(crate) exports: HashMap<Fingerprint, UndoExport>,
+}
+
+#[derive(Debug)]
+pub(crate) enum UndoExport {
+    /// A complete export of this one message.
+    Line(Vec<u8>),
+    TooLarge,
+}
+
+type SharedCollector = Arc<Mutex<StoryCollector>>;
+
+impl StorySearch<'_> {
+    /// `evidence` has the copies in the searched queue. Cancel it with `stop`: dropping the future can reorder a queue.
+    pub(crate) async fn run(self, evidence: StoryEvidence) -> StoryReport {
+        let collector = Arc::new(Mutex::new(StoryCollector::new(self.query.clone(), evidence)));
+        collector.lock().report.searched.push(self.queue.name.clone());
+        let replays = self.list_replays(&collector).await;
+        self.search_settled(&collector).await;
+        self.search_other_queues(replays.as_deref(), &collector).await;
+        self.search_files(&collector).await;
+        if let Some(replays) = replays {
+            self.search_audit_records(replays, &collector).await;
+        }
+        self.read_reopenings(&collector).await;
+        let words = self.broker.capabilities().words;
+        let mut report = collector.lock().take_report(&self.queue.name, words);
+        report.not_searched.extend(self.describe_unkept());
+        if report.stories.iter().any(|story| story.state == StoryState::Replayed) {
+            report.not_searched.extend(self.queue.pipeline.as_deref().and_then(unsearched_retries));
+        }
+        report
+    }
+
+    /// A search for content can't match an audit record.
+    fn describe_unkept(&self) -> Option<String> {
+        let spec = &self.queue.pipeline.as_ref()?.spec;
+        let is_kept = self.broker.capabilities().has_ledger
+            || spec.replay_policy.as_ref().is_some_and(|policy| policy.keep_originals);
+        let remedy = match spec.broker.keeps_originals() {
+            true => "search for the message id, or set replayPolicy.keepOriginals",
+            false => "search for the message id",
+        };
+        (!is_kept && self.query.search.is_some()).then(|| {
+            format!(
+                "the content of replayed and discarded messages, which the pipeline does not keep ({remedy})"
+            )
+        })
+    }
+}
+
+fn describe_time_limit() -> String {
+    format!("the read was stopped after {} seconds", TIME_LIMIT.as_secs())
+}
+
+impl StoryReport {
+    /// `gaps` are the reasons why a part of the place was not searched.
+    fn add_searched(&mut self, place: String, gaps: &[String]) {
+        if !gaps.is_empty() {
+            self.not_searched.push(format!("a part of {place} ({})", gaps.join("; ")));
+        }
+        self.searched.push(place);
+    }
+
+    /// The report for a search that is too broad.
+    pub(crate) fn of_many_matches(queue: &ReadableQueue, messages: &str) -> Self {
+        let name = &queue.name;
+        Self {
+            searched: vec![name.clone()],
+            not_searched: vec![format!(
+                "{messages} that have left {name} (narrow the search to {MAX_WAITING_MATCHES} matches)"
+            )],
+            ..Self::default()
+        }
+    }
+}

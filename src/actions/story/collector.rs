@@ -1,0 +1,254 @@
+//! Applies the search and the rules for hidden data to each copy and audit record. Pure.
+
+use std::collections::HashMap;
+
+use redrive_replay::cause::{Cause, CauseVariant};
+use redrive_replay::inspection::export::ExportedMessage;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::inspection::search::{SearchGaps, SearchableText, TextSearch};
+use redrive_replay::inspection::story::{
+    CopyHistory, CopyPlace, MAX_MATCHES, MessageCopy, RecordedMove, StoryActor, StoryEventKind, StoryEvidence,
+};
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::words::BrokerWords;
+use serde_json::Value;
+
+use super::{StoryQuery, StoryReport, UndoExport};
+use crate::actions::readable_queue::ReadableQueue;
+use crate::brokers::interface::Capabilities;
+use crate::replay_worker::audit::{AuditRecord, AuditedResult};
+
+/// The size of all exports that one search keeps for an undo.
+const MAX_EXPORT_BYTES: usize = 2 << 20;
+/// The copies that match, and as many that are linked to them.
+const MAX_EXPORTS: usize = 2 * MAX_MATCHES;
+
+pub(super) struct StoryCollector {
+    query: StoryQuery,
+    pub(super) evidence: StoryEvidence,
+    pub(super) report: StoryReport,
+    gaps: SearchGaps,
+    export_bytes: usize,
+}
+
+/// Adds a message without its foreign headers, unless it belongs to another pipeline.
+pub(crate) fn add_copy(
+    evidence: &mut StoryEvidence,
+    queue: &ReadableQueue,
+    message: &Message,
+    fingerprint: Fingerprint,
+    place: &CopyPlace,
+    is_match: bool,
+) {
+    let has_history = CopyHistory::exists(message);
+    if (is_match || has_history) && is_own(queue, message) {
+        evidence.add_copy(is_match, has_history, || {
+            let mut copy = MessageCopy::read(message, fingerprint, place.clone(), queue.failure_context());
+            copy.key = queue.key_label(message);
+            copy
+        });
+    }
+}
+
+fn is_own(queue: &ReadableQueue, message: &Message) -> bool {
+    !queue.failure_context().is_hidden(message) && !queue.withholds(message)
+}
+
+impl StoryCollector {
+    pub(super) fn new(query: StoryQuery, evidence: StoryEvidence) -> Self {
+        Self { query, evidence, report: StoryReport::default(), gaps: SearchGaps::default(), export_bytes: 0 }
+    }
+
+    /// `fingerprint` is that of the message with its foreign headers.
+    pub(super) fn add_message(
+        &mut self,
+        queue: &ReadableQueue,
+        message: Message,
+        fingerprint: Fingerprint,
+        place: &CopyPlace,
+    ) {
+        if !is_own(queue, &message) {
+            return;
+        }
+        let is_match = self.matches_message(queue, &message, place);
+        add_copy(&mut self.evidence, queue, &message, fingerprint, place, is_match);
+        if is_match && !matches!(place, CopyPlace::Queue(_)) && self.report.exports.len() < MAX_EXPORTS {
+            self.add_export(queue, message, fingerprint);
+        }
+    }
+
+    fn matches_message(&mut self, queue: &ReadableQueue, message: &Message, place: &CopyPlace) -> bool {
+        // A kept record has the id of its position among the originals.
+        let has_own_id = !matches!(place, CopyPlace::Originals(_))
+            || !Capabilities::of_message(&message.properties).has_ledger;
+        let id = message.properties.message_id.as_ref().filter(|_| has_own_id);
+        self.query.message_id.as_ref().is_none_or(|wanted| Some(wanted) == id)
+            && self
+                .query
+                .search
+                .as_ref()
+                .is_none_or(|search| queue.search(search, message).map_err(|gaps| self.gaps += gaps).is_ok())
+    }
+
+    fn add_export(&mut self, queue: &ReadableQueue, message: Message, fingerprint: Fingerprint) {
+        let context = queue.failure_context();
+        if self.report.exports.contains_key(&fingerprint)
+            || !queue.allows_bodies
+            || context.has_unknown_queue(&message)
+        {
+            return;
+        }
+        let is_small = self.export_bytes + message.body.len() < MAX_EXPORT_BYTES;
+        let variant = CauseVariant::read(&message, &Cause::read(&message, context), &queue.frameworks);
+        let own_fingerprint = Fingerprint::of(&message);
+        let mut exported =
+            ExportedMessage::of_variant(message, &variant, &queue.export_rules(), &queue.frameworks)
+                .with_fingerprint(own_fingerprint);
+        if !exported.omitted_headers.is_empty() {
+            return;
+        }
+        exported.sequence = Some(1);
+        exported.last = true;
+        let line = is_small.then(|| serde_json::to_vec(&exported).ok()).flatten();
+        let line = line.filter(|line| self.export_bytes + line.len() <= MAX_EXPORT_BYTES);
+        self.export_bytes += line.as_ref().map_or(0, Vec::len);
+        self.report.exports.insert(fingerprint, line.map_or(UndoExport::TooLarge, UndoExport::Line));
+    }
+
+    pub(super) fn add_record(&mut self, queue: &ReadableQueue, record: &AuditRecord) {
+        let Ok(time) = record.time.parse() else { return };
+        let is_match = self.query.message_id.as_ref().is_none_or(|id| Some(id) == record.message_id.as_ref())
+            && self.query.search.as_ref().is_none_or(|search| matches_record(queue, search, record));
+        let about = &record.about;
+        let recorded = RecordedMove {
+            kind: match record.outcome {
+                AuditedResult::Replayed if record.edit.is_some() => StoryEventKind::Edited,
+                AuditedResult::Replayed => StoryEventKind::Replayed,
+                AuditedResult::Quarantined => StoryEventKind::Quarantined,
+                AuditedResult::SetAside => StoryEventKind::SetAside,
+                AuditedResult::Discarded => StoryEventKind::Discarded,
+            },
+            time,
+            actor: StoryActor {
+                replay: Some(format!("{}/{}", about.run.namespace, about.run.name)),
+                requested_by: about.requested_by.clone(),
+                approved_by: about.approved_by.clone(),
+                justification: Some(about.justification.clone()).filter(|text| !text.is_empty()),
+            },
+            message_id: record.message_id.clone(),
+            fingerprint: record.fingerprint.as_ref().and_then(|text| text.parse().ok()),
+            replay_id: record.replay_id.clone(),
+        };
+        self.evidence.add_move(recorded, is_match);
+    }
+
+    pub(super) fn take_report(&mut self, searched_queue: &str, words: BrokerWords) -> StoryReport {
+        let evidence = std::mem::replace(&mut self.evidence, StoryEvidence::new(Capabilities::default()));
+        let mut report = std::mem::take(&mut self.report);
+        let messages = words.messages;
+        let gaps = self.gaps.describe(words).into_iter();
+        report
+            .not_searched
+            .extend(gaps.map(|gap| format!("among the {messages} that have left {searched_queue}, {gap}")));
+        if evidence.has_dropped_matches() {
+            report
+                .not_searched
+                .push(format!("the matches after the first {MAX_MATCHES} (narrow the search)"));
+        }
+        if evidence.has_dropped_candidates() {
+            report.not_searched.push(format!(
+                "some replayed {messages} that don't match, and can be later failures of a match (too many)"
+            ));
+        }
+        report.stories = evidence.into_stories(searched_queue);
+        let sources = report.stories.iter().filter_map(|story| story.undo.as_ref());
+        let needed = sources.filter_map(|source| report.exports.remove_entry(&source.fingerprint));
+        report.exports = HashMap::from_iter(needed);
+        report
+    }
+}
+
+/// A record has the message's id, and the headers that the pipeline listed at the time.
+fn matches_record(queue: &ReadableQueue, search: &TextSearch, record: &AuditRecord) -> bool {
+    let is_visible = |name: &String| queue.headers.as_ref().is_none_or(|listed| listed.contains(name));
+    let mut headers =
+        record.headers.iter().filter(|(name, _)| is_visible(name)).map(|(name, value)| match value {
+            Value::String(text) => (name, text.clone()),
+            other => (name, other.to_string()),
+        });
+    if let Some(wanted) = queue.wanted_key(search) {
+        let Some(KeyLocation::Header(key)) = &queue.key else { return false };
+        return headers.any(|(name, value)| name == key && wanted.matches(&value));
+    }
+    let mut text = SearchableText::default();
+    record.message_id.iter().for_each(|id| text.add_field("messageId", id));
+    headers.for_each(|(name, value)| text.add_field("header", &format!("{name}={value}")));
+    search.is_match(&[], &text.fields)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn collector(text: &str) -> StoryCollector {
+        let query = StoryQuery { message_id: None, search: TextSearch::new(text).ok() };
+        StoryCollector::new(query, StoryEvidence::new(Capabilities::RABBITMQ))
+    }
+
+    fn queue(headers: &[&str], allows_bodies: bool) -> ReadableQueue {
+        let headers = Some(headers.iter().map(|name| (*name).to_owned()).collect());
+        ReadableQueue {
+            headers,
+            allows_bodies,
+            ..ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned())
+        }
+    }
+
+    fn search_settled(text: &str, queue: &ReadableQueue) -> StoryReport {
+        let mut message = Message { body: br#"{"order":4711}"#.to_vec(), ..Message::default() };
+        message.properties.message_id = Some("first".to_owned());
+        message.properties.headers = Some([("tenant".to_owned(), "acme".into())].into());
+        let mut collector = collector(text);
+        let fingerprint = Fingerprint::of(&message);
+        collector.add_message(queue, message, fingerprint, &CopyPlace::Settled);
+        collector.take_report("dead", BrokerWords::COMMON)
+    }
+
+    #[test]
+    fn hidden_body_confirms_no_guess() {
+        let hidden = queue(&["tenant"], false);
+        let [right, wrong] = ["4711", "4712"].map(|guess| json!(search_settled(guess, &hidden)));
+        assert_eq!(right, wrong);
+        assert!(right["notSearched"][0].as_str().unwrap().contains("allowBody"), "{right}");
+    }
+
+    #[test]
+    fn export_for_an_undo_needs_the_body_and_all_headers() {
+        for (queue, exports) in
+            [(queue(&["tenant"], true), 1), (queue(&["tenant"], false), 0), (queue(&[], true), 0)]
+        {
+            let report = search_settled("first", &queue);
+            assert_eq!((report.stories.len(), report.exports.len()), (1, exports));
+        }
+    }
+
+    #[test]
+    fn audit_record_matches_a_key_only_in_a_header_that_is_still_visible() {
+        let resource = json!({"namespace": "shop", "name": "r", "uid": "u"});
+        let record = json!({
+            "version": 1, "run": resource, "pipeline": resource, "vhost": "/", "queue": "dead", "justification": "",
+            "origin": {"exchange": "", "routingKey": ""}, "outcome": "Replayed", "time": "2027-01-03T04:00:00Z",
+            "headers": {"order": 4711},
+        });
+        let record = serde_json::from_value(record).unwrap();
+        for (text, visible, is_match) in
+            [("order=4711", "order", true), ("order=471", "order", false), ("order=4711", "other", false)]
+        {
+            let queue = ReadableQueue { key: "header:order".parse().ok(), ..queue(&[visible], true) };
+            assert_eq!(matches_record(&queue, &TextSearch::new(text).unwrap(), &record), is_match);
+        }
+    }
+}

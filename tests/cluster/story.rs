@@ -1,0 +1,57 @@
+//! The story of a message that has left the dead-letter queue of a pipeline.
+
+use std::path::Path;
+use std::process::Command;
+
+use lapin::BasicProperties;
+use serde_json::{Value, json};
+
+use crate::inspect::run;
+use crate::support::amqp::Wire;
+use crate::support::replays::DLQ;
+use crate::support::world::World;
+
+async fn search(world: &World, text: &str) -> Value {
+    let (_, out, error) =
+        run(&["inspect", "orders", "--search", text, "-o=json", "-n", &world.namespace], &[]).await;
+    serde_json::from_str::<Value>(&out).map_or(json!(error), |report| report["history"]["stories"][0].clone())
+}
+
+#[tokio::test]
+async fn discarded_order_is_found_by_its_key_and_comes_back_alone_unless_bodies_are_hidden() {
+    let mut world = World::for_replays("story").await;
+    world.start();
+    let policy = json!({"preset": "OnCall", "keepOriginals": true, "originalsQueue": "originals"});
+    world.create_ready("orders", json!({"messageKey": {"body": "/orderId"}, "replayPolicy": policy})).await;
+    world.broker.put(&["queues", &world.vhost, "originals"], json!({"durable": true})).await;
+    let wire = Wire::open(&world).await;
+    for body in [br#"{"orderId":4711}"#, br#"{"orderId":4712}"#] {
+        wire.publish_with_body("", DLQ, vec![BasicProperties::default()], body).await;
+    }
+    world.replay("cancelled", json!({"to": {"discard": {}}, "requestedBy": "ann"})).await;
+    world.until_phase("cancelled", "AwaitingApproval").await;
+    world.approve("cancelled", 2).await;
+    world.until_phase("cancelled", "Completed").await;
+
+    let story = search(&world, "orderId=4711").await;
+    assert_eq!(
+        (&story["state"], &story["events"][1]["requestedBy"]),
+        (&json!("Discarded"), &json!("ann")),
+        "{story}"
+    );
+
+    let binary = Path::new(env!("CARGO_BIN_EXE_redrive"));
+    let undo = story["undoCommand"].as_str().unwrap().replace("redrive ", &format!("{} ", binary.display()));
+    let undone = tokio::task::spawn_blocking(move || Command::new("sh").args(["-c", &undo]).output());
+    let undone = undone.await.unwrap().unwrap();
+    assert!(undone.status.success(), "{undone:?}");
+    assert_eq!(wire.ready(DLQ).await, 1);
+    assert_eq!(search(&world, "orderId=4711").await["state"], "Waiting");
+
+    world.edit("orders", json!({"replayPolicy": {"allowBody": false}})).await;
+    let right_guess = search(&world, "orderId=4712").await;
+    assert_eq!(right_guess, search(&world, "orderId=1").await);
+    assert!(right_guess.as_str().unwrap().contains("allowBody"), "{right_guess}");
+    wire.close().await;
+    world.leave().await;
+}

@@ -428,6 +428,7 @@ mod tests {
                 routing_key: "".into(),
                 attempts: None,
                 has_unknown_queue: false,
+                history: None,
             },
         ));
         index.is_complete = true;

@@ -20,6 +20,7 @@ use redrive_replay::dead_letter::rewrite::last_replay;
 use redrive_replay::framework::redelivery_warning;
 use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
+use redrive_replay::inspection::story::CopyHistory;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, body, truncate};
 use redrive_replay::payload::Payload;
@@ -85,6 +86,8 @@ pub(super) struct MessageRow {
     pub(super) has_whole_body: bool,
     /// The application's headers, each as `NAME=VALUE`.
     pub(super) headers: Box<[Arc<str>]>,
+    /// `None` unless it was replayed, set aside or restored.
+    pub(super) history: Option<Box<CopyHistory>>,
 }
 
 impl MessageRow {
@@ -316,7 +319,14 @@ impl MessageIndex {
             has_unknown_queue: self.queue.failure_context().has_unknown_queue(message),
             has_whole_body: false,
             headers,
+            history: self.read_history(message),
         }
+    }
+
+    fn read_history(&mut self, message: &Message) -> Option<Box<CopyHistory>> {
+        let history = CopyHistory::exists(message).then(|| CopyHistory::read(message))?;
+        self.row_bytes += history.bytes();
+        Some(Box::new(history))
     }
 
     fn read_key(&mut self, message: &Message) -> Option<Box<str>> {

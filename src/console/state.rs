@@ -18,6 +18,7 @@ use super::filter::{MessageFilter, ShownSelection};
 use super::restores::ConsoleRestores;
 use super::scans::{QueueSource, Scans};
 use super::settings::{ApprovalNames, TeamSettings};
+use super::stories::StoryReads;
 use super::team::{MessageData, QueueAccess, TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
@@ -74,6 +75,7 @@ pub(super) struct Console {
     pub(super) monitor: OverviewMonitor,
     pub(super) edit_reads: EditReads,
     pub(super) restores: ConsoleRestores,
+    pub(super) stories: StoryReads,
     /// The name under which the API server or the broker knows the user of a local console.
     pub(super) user: OnceCell<String>,
 }
@@ -110,6 +112,7 @@ impl Console {
             monitor,
             edit_reads: EditReads::default(),
             restores: ConsoleRestores::default(),
+            stories: StoryReads::default(),
             user: OnceCell::new(),
         }
     }

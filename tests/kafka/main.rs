@@ -18,6 +18,7 @@ mod released;
 mod returns;
 mod schemas;
 mod seeks;
+mod story;
 mod traps;
 
 use redrive_testkit::{command, plain_console, printed};

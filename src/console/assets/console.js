@@ -55,7 +55,7 @@ function losesCheckedRow(live, fresh) {
 }
 
 async function update() {
-  const response = await fetch(location.href);
+  const response = await fetch(location.href, { headers: { "Redrive-Update": "true" } });
   if (response.status === 401) {
     document.body.dataset.refresh = "0";
     document.getElementById("stale")?.replaceChildren("This page is out of date, because your session has ended. Reload it to continue.");

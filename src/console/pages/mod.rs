@@ -37,6 +37,7 @@ mod rest;
 pub(super) mod restore;
 mod search;
 mod stack_trace;
+pub(super) mod story;
 mod suggested_pace;
 
 use std::sync::Arc;

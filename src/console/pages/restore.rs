@@ -44,11 +44,16 @@ pub(super) fn link(search: &QueueSearch) -> Markup {
     html! { @if is_offered { span { a href=(search.address("/restore", &search.filter.cleared())) { (TITLE) "…" } } } }
 }
 
-fn address(queue: &ShownQueue, filter: &MessageFilter, restore: &ConsoleRestore, suffix: &str) -> String {
+pub(super) fn address(
+    queue: &ShownQueue,
+    filter: &MessageFilter,
+    restore: &ConsoleRestore,
+    suffix: &str,
+) -> String {
     filter.cleared().address(&format!("{}/restore/{}{suffix}", queue.path, restore.id))
 }
 
-async fn writable_queue(
+pub(super) async fn writable_queue(
     console: &Console,
     scope: String,
     name: String,

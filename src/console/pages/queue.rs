@@ -1,7 +1,7 @@
 //! A pipeline, or a queue of a broker: its state, the causes of its dead letters, and a search.
 
 use axum::extract::{Path, Query, State};
-use axum::http::Uri;
+use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Redirect};
 use jiff::Timestamp;
 use maud::{Markup, html};
@@ -13,6 +13,7 @@ use super::layout::PageLayout;
 use super::notes::ShownNotes;
 use super::parts::{ago, badge, external_link, readiness, seconds};
 use super::search::QueueSearch;
+use super::story::StorySection;
 use super::{
     ConsoleState, PageResult, collection, diagram, header_hints, lists, message_list, overview, recovery,
     restore,
@@ -28,12 +29,14 @@ pub(in crate::console) async fn show(
     State(console): ConsoleState,
     Path((scope, name)): Path<(String, String)>,
     Query(filter): Query<MessageFilter>,
+    headers: HeaderMap,
 ) -> PageResult {
     let order = CauseOrder::from_query(&filter.sort)?;
     if let Some(page) = collection::creation_page(&console, &name).await? {
         return Ok(page);
     }
     let search = QueueSearch::open(&console, scope, name, filter).await?;
+    let stories = StorySection::open(&console, &search, &headers);
     let replays = open_replays(&search).await;
     let notes = ShownNotes::read(&search).await;
     let queue = &search.queue;
@@ -42,6 +45,7 @@ pub(in crate::console) async fn show(
     let pipeline = queue.source.pipeline();
     let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
     let is_failing = retrying(&search, &progress) > 0 || has_recent_failures(&progress, search.now);
+    let refresh = stories.refresh(QueueSearch::refresh(&progress));
     let content = html! {
         div #state .stack data-live {
             div {
@@ -65,10 +69,10 @@ pub(in crate::console) async fn show(
             (recovery::section(pipeline))
         } }
         (search.form())
+        (stories.render(&search))
         (results(&search, &progress, order, &notes))
         div #jobs .later data-live { (super::missing_settings::forbidden_jobs(&console, queue)) }
     };
-    let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
         .render(&content))
 }

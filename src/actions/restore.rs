@@ -2,7 +2,6 @@
 
 mod error;
 mod file;
-mod logged;
 mod messages;
 mod progress;
 mod room;
@@ -16,9 +15,8 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::error::RestoreError;
 pub(crate) use self::file::ExportFile;
-use self::logged::LoggedLines;
-use self::messages::RestoreTotals;
 pub(crate) use self::messages::{CheckedExport, ExportMessages};
+use self::messages::{LoggedLines, RestoreTotals};
 use self::progress::RestoreProgress;
 use self::room::RestoreTarget;
 use crate::api::AcceptedLoss;

@@ -12,7 +12,7 @@ async fn search_finds_a_discarded_record_and_its_undo_adds_no_copy_to_a_compacte
     orders.kafka.set_config(&orders.dlt, "cleanup.policy", "compact").await;
     orders.dead_letter(&["order-17", "order-170"]).await;
     let discard = ["--yes", "--to=discard", "-j", "both are cancelled"];
-    orders.run("replay", &discard).succeeds().has("key=order-17  0:0");
+    orders.run("replay", &discard).succeeds().has("key=order-17 0:0");
 
     // The exit code is about the dead letters.
     let search = ["--search=key=order-17", "-o=json"];
@@ -77,7 +77,7 @@ async fn reopening_is_removed_from_the_ledger_when_its_record_has_expired() {
 async fn console_tells_the_story_and_its_button_reopens_only_that_record() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["<b>", "other"]).await;
-    orders.replay(&["--to=discard"]).succeeds();
+    orders.run("replay", &["--yes", "--no-archive", "--to=discard"]).succeeds();
     let mut command = orders.command("console");
     command.arg("--allow-writes");
     let console = Console::spawn(command).await;

@@ -11,7 +11,6 @@ use redrive_replay::view::BrokerView;
 
 use super::error::RestoreError;
 use super::file::ExportFile;
-use super::logged::LoggedLines;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{AppendedMessage, Capabilities, LoggedMessage, QueueWriter};
 
@@ -63,6 +62,14 @@ pub(crate) struct CheckedExport {
     pub(crate) warnings: BTreeMap<&'static str, u64>,
 }
 
+/// The lines whose records may still be in the queue's log. A restore reopens those, and appends no copy.
+#[derive(Default)]
+pub(super) struct LoggedLines {
+    pub(super) messages: Vec<LoggedMessage>,
+    /// The line number and the size of each message.
+    pub(super) lines: Vec<(u64, RestoreTotals)>,
+}
+
 /// Messages to publish, and their line numbers.
 #[derive(Default)]
 pub(super) struct RestoreBatch {
@@ -111,7 +118,8 @@ impl ExportMessages {
             let size = RestoreTotals::of(&message.prepared);
             checked.totals.add(size);
             if let Some(record) = message.logged {
-                logged.add(self.file.line, record, size);
+                logged.messages.push(record);
+                logged.lines.push((self.file.line, size));
             }
             for warning in message.warnings.into_iter().chain(loss) {
                 *checked.warnings.entry(warning).or_default() += 1;

@@ -6,6 +6,7 @@
 mod copy;
 mod events;
 mod evidence;
+mod records;
 #[cfg(test)]
 mod tests;
 
@@ -13,7 +14,8 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 pub use self::copy::{CopyHistory, CopyPlace, MessageCopy};
-pub use self::evidence::{MAX_MATCHES, RecordedMove, StoryEvidence};
+pub use self::evidence::{MAX_MATCHES, StoryEvidence};
+pub use self::records::RecordedMove;
 use crate::message::fingerprint::Fingerprint;
 
 /// Its strings are unescaped text from messages and users.

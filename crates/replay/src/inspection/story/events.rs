@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use jiff::Timestamp;
+
 use super::copy::{CopyPlace, HeaderMove, MessageCopy};
-use super::evidence::{KnownReplay, RecordedMove, RecordedRestore};
+use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, UndoSource};
 use crate::message::fingerprint::Fingerprint;
 use crate::run::{from_epoch_millis, to_epoch_millis};
@@ -23,10 +25,13 @@ struct OrderedEvent {
     event: StoryEvent,
 }
 
+fn to_whole_seconds(millis: u64) -> Timestamp {
+    from_epoch_millis(millis - millis % 1_000)
+}
+
 impl OrderedEvent {
     fn new(kind: StoryEventKind, time: u64, actor: StoryActor) -> Self {
-        let event =
-            StoryEvent { kind, time: Some(from_epoch_millis(time - time % 1_000)), error: None, actor };
+        let event = StoryEvent { kind, time: Some(to_whole_seconds(time)), error: None, actor };
         Self { order: time, taken: None, event }
     }
 
@@ -189,11 +194,10 @@ impl MessageEvidence<'_> {
             events.push(failure);
         }
         let (Some(first), Some(last)) = (self.copies.first(), self.copies.last()) else { return };
-        if let Some(time) = first.history.first_failure.filter(|_| first.history.replays > 0) {
-            events.push(OrderedEvent {
-                order: 0,
-                ..OrderedEvent::new(StoryEventKind::Failed, time, StoryActor::default())
-            });
+        if first.history.replays > 0 {
+            let mut failure = OrderedEvent::undated(StoryEventKind::Failed, 0);
+            failure.event.time = first.history.first_failure.map(to_whole_seconds);
+            events.push(failure);
         }
         let Some(replayed) = &last.history.replayed else { return };
         let last_replay =

@@ -6,9 +6,9 @@ use jiff::Timestamp;
 
 use super::copy::{CopyPlace, MessageCopy, StoryLink};
 use super::events::MessageEvidence;
+use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEventKind};
 use crate::capabilities::Capabilities;
-use crate::message::fingerprint::Fingerprint;
 use crate::run::to_epoch_millis;
 
 /// A search with more matching copies and audit records is not about one message.
@@ -16,35 +16,6 @@ pub const MAX_MATCHES: usize = 100;
 /// The limit for all evidence, which includes what is only linked to a match.
 const MAX_EVIDENCE: usize = 1_000;
 const MAX_CANDIDATES: usize = 20_000;
-
-/// An audit record.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RecordedMove {
-    pub kind: StoryEventKind,
-    pub time: Timestamp,
-    pub actor: StoryActor,
-    pub message_id: Option<String>,
-    /// Of the copy that has left its queue.
-    pub fingerprint: Option<Fingerprint>,
-    /// Of the copy that was published.
-    pub replay_id: Option<String>,
-}
-
-/// What a replay does to all its messages. It explains a header for which no audit record is found.
-#[derive(Debug)]
-pub(super) struct KnownReplay {
-    /// In milliseconds since 1970. An earlier header is from another replay with this name.
-    pub(super) created: u64,
-    pub(super) kind: StoryEventKind,
-    pub(super) actor: StoryActor,
-}
-
-#[derive(Debug)]
-pub(super) struct RecordedRestore {
-    pub(super) fingerprint: Fingerprint,
-    pub(super) time: Timestamp,
-    pub(super) by: String,
-}
 
 /// Add all copies first, and then the audit records, the oldest first.
 #[derive(Debug)]

@@ -1,0 +1,35 @@
+//! What audit records, replays and ledgers have recorded about a move.
+
+use jiff::Timestamp;
+
+use super::{StoryActor, StoryEventKind};
+use crate::message::fingerprint::Fingerprint;
+
+/// An audit record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecordedMove {
+    pub kind: StoryEventKind,
+    pub time: Timestamp,
+    pub actor: StoryActor,
+    pub message_id: Option<String>,
+    /// Of the copy that has left its queue.
+    pub fingerprint: Option<Fingerprint>,
+    /// Of the copy that was published.
+    pub replay_id: Option<String>,
+}
+
+/// What a replay does to all its messages. It explains a header for which no audit record is found.
+#[derive(Debug)]
+pub(super) struct KnownReplay {
+    /// In milliseconds since 1970. An earlier header is from another replay with this name.
+    pub(super) created: u64,
+    pub(super) kind: StoryEventKind,
+    pub(super) actor: StoryActor,
+}
+
+#[derive(Debug)]
+pub(super) struct RecordedRestore {
+    pub(super) fingerprint: Fingerprint,
+    pub(super) time: Timestamp,
+    pub(super) by: String,
+}

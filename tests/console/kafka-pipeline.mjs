@@ -41,6 +41,26 @@ async function replayAsTeam(url, namespace) {
   await check(page, "kafka-team-replay");
 }
 
+/** Returns the answer of a search for records that have left the topic. */
+async function readStories(page, address) {
+  await page.goto(address);
+  await see(page, "Searched:");
+  return page.locator("#stories").innerText();
+}
+
+async function searchAsTeam(url, namespace) {
+  const pipeline = `${url}/pipelines/${namespace}/orders`;
+  const page = await signIn(url, "ann", `${namespace}-oncall`);
+  const story = await readStories(page, `${pipeline}?text=key=key-order-000`);
+  assert.match(story, /was replayed, and no later failure was found[^]*the bank is back/);
+  await check(page, "kafka-team-story");
+  const inspector = await signIn(url, "ivan", `${namespace}-inspectors`);
+  assert.doesNotMatch(await readStories(inspector, `${pipeline}?text=key=key-order-000`), /was replayed/);
+  const withoutKey = await readStories(inspector, `${pipeline}?id=0:0`);
+  assert.match(withoutKey, /0:0 was replayed/);
+  assert.doesNotMatch(withoutKey, /order-0/);
+}
+
 export async function kafkaPipeline(localAddress, binary, namespace, secret) {
   const local = await open(localAddress);
   assert.match(await readRecord(local), /key-order-000/);
@@ -53,5 +73,8 @@ export async function kafkaPipeline(localAddress, binary, namespace, secret) {
     await see(page, "a loopback address");
     await page.close();
   });
-  await withTeamConsole(binary, { ...settings, allowLocalBrokers: true }, (url) => replayAsTeam(url, namespace));
+  await withTeamConsole(binary, { ...settings, allowLocalBrokers: true }, async (url) => {
+    await replayAsTeam(url, namespace);
+    await searchAsTeam(url, namespace);
+  });
 }

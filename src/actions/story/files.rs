@@ -12,6 +12,7 @@ use redrive_topology::names::counted;
 use tokio::task::spawn_blocking;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
+use crate::actions::direct_replay::files::state_directory;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::restore::ExportFile;
 use crate::replay_worker::audit::AuditRecord;
@@ -21,7 +22,7 @@ const ARCHIVE_SUFFIX: &str = ".archive.jsonl";
 
 /// Where replays write their files, and where released versions wrote them.
 pub(crate) fn default_directories() -> Vec<PathBuf> {
-    let mut directories = Vec::from_iter(std::env::current_dir());
+    let mut directories = Vec::from_iter(state_directory().into_iter().chain(std::env::current_dir()));
     directories.dedup();
     directories
 }

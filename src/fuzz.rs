@@ -26,6 +26,8 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "expression" => expression,
         "frameworks" => cli::fuzz::frameworks,
         "headers" => rabbitmq::fuzz::headers,
+        #[cfg(feature = "kafka")]
+        "ledger" => crate::brokers::kafka::ledger::fuzz::ledger,
         "management" => rabbitmq::fuzz::management,
         "manifests" => cli::fuzz::manifests,
         "nats-headers" => redrive_replay::fuzz::nats_headers,
@@ -108,6 +110,7 @@ mod tests {
     #[case::expression("expression")]
     #[case::frameworks("frameworks")]
     #[case::headers("headers")]
+    #[cfg_attr(feature = "kafka", case::ledger("ledger"))]
     #[case::management("management")]
     #[case::manifests("manifests")]
     #[case::nats_headers("nats-headers")]

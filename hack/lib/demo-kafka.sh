@@ -69,7 +69,8 @@ work_through_kafka_incident() {
 
 open_kafka_console() {
     rm -f "$LOGS/$KAFKA_CONSOLE.log"
-    daemon_start "$KAFKA_CONSOLE" env --chdir "$PWD" "$REDRIVE" console --broker "$KAFKA_URI" --allow-writes
+    daemon_start "$KAFKA_CONSOLE" env --chdir "$PWD" XDG_STATE_HOME="$PWD" \
+        "$REDRIVE" console --broker "$KAFKA_URI" --allow-writes
     daemon_ready "$KAFKA_CONSOLE" 30 grep -q "Open the console" "$LOGS/$KAFKA_CONSOLE.log"
     touch currency-is-fixed
     cat <<TEXT

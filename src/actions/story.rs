@@ -25,6 +25,7 @@ pub(crate) use self::files::default_directories;
 use super::cluster::Connected;
 use super::readable_queue::ReadableQueue;
 use super::retries::unsearched_retries;
+use crate::api::MessageKey;
 use crate::brokers::interface::{Broker, RecordStream};
 
 /// The time for each place.
@@ -98,20 +99,28 @@ impl StorySearch<'_> {
         report
     }
 
-    /// A search for content can't match an audit record.
+    /// A search for content can't match an audit record, except by a key that the pipeline records.
     fn describe_unkept(&self) -> Option<String> {
         let spec = &self.queue.pipeline.as_ref()?.spec;
+        let search = self.query.search.as_ref()?;
         let is_kept = self.broker.capabilities().has_ledger
             || spec.replay_policy.as_ref().is_some_and(|policy| policy.keep_originals);
-        let remedy = match spec.broker.keeps_originals() {
-            true => "search for the message id, or set replayPolicy.keepOriginals",
-            false => "search for the message id",
+        if is_kept {
+            return None;
+        }
+        let remedy = match (spec.message_key.as_ref(), self.queue.wanted_key(search)) {
+            (Some(_), Some(_)) if spec.audited_key().is_some() => return None,
+            (Some(MessageKey::Body(name) | MessageKey::Header(name)), Some(_)) => {
+                format!("search for the message id, or add {name} to replayPolicy.auditHeaders")
+            }
+            _ if spec.broker.keeps_originals() => {
+                "search for the message id, or set replayPolicy.keepOriginals".to_owned()
+            }
+            _ => "search for the message id".to_owned(),
         };
-        (!is_kept && self.query.search.is_some()).then(|| {
-            format!(
-                "the content of replayed and discarded messages, which the pipeline does not keep ({remedy})"
-            )
-        })
+        Some(format!(
+            "the content of replayed and discarded messages, which the pipeline does not keep ({remedy})"
+        ))
     }
 }
 

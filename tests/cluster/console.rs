@@ -14,6 +14,7 @@ use std::process::Command;
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
+use redrive_testkit::command::keep_files_in;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, header, id};
@@ -168,7 +169,7 @@ async fn console_without_a_cluster_replays_discards_and_loses_nothing_on_sigint(
     let directory = format!("{}/{}", env!("CARGO_TARGET_TMPDIR"), world.namespace);
     std::fs::create_dir_all(&directory).unwrap();
     let mut console =
-        Started::new(without_cluster(&world).arg("--allow-writes").current_dir(&directory)).await;
+        Started::new(keep_files_in(without_cluster(&world).arg("--allow-writes"), &directory)).await;
 
     browse("direct", &[&console.word, &world.vhost]).await;
     assert!(Command::new("kill").args(["-INT", &console.child.id().to_string()]).status().unwrap().success());

@@ -82,7 +82,7 @@ async fn condition_and_check_each_have_one_patch_and_the_prompt_names_the_approv
     let (code, text) = redrive(&world, "check orders").await;
     assert!(code == 0 && text.contains(jobs), "{text}");
     apply_printed_patch(&world, &text).await;
-    assert!(redrive(&world, "check orders").await.1.contains("On-call: the pipeline allows"));
+    assert!(redrive(&world, "check orders").await.1.contains("On-call can:"));
 
     publish_order(&Wire::open(&world).await, DLQ).await;
     let (_, text) = on_terminal(&world, "replay orders --to discard -j load-test", "n\n").await;

@@ -55,3 +55,35 @@ async fn discarded_order_is_found_by_its_key_and_comes_back_alone_unless_bodies_
     wire.close().await;
     world.leave().await;
 }
+
+#[tokio::test]
+async fn replayed_order_is_found_by_a_key_that_audit_records_have_only_if_the_pipeline_lists_it() {
+    let mut world = World::for_replays("story-key").await;
+    world.start();
+    let spec = json!({"messageKey": {"body": "/orderId"}, "replayPolicy": {"preset": "OnCall"}});
+    world.create_ready("orders", spec).await;
+    let wire = Wire::open(&world).await;
+    wire.publish_with_body("", DLQ, vec![BasicProperties::default()], br#"{"orderId":1}"#).await;
+    world.replay("unlisted", json!({})).await;
+    world.until_phase("unlisted", "Completed").await;
+    let advice = search(&world, "orderId=1").await;
+    assert!(advice.as_str().unwrap().contains("add /orderId to replayPolicy.auditHeaders"), "{advice}");
+
+    world.edit("orders", json!({"replayPolicy": {"auditHeaders": ["/orderId"]}})).await;
+    wire.publish_with_body("", DLQ, vec![BasicProperties::default()], br#"{"orderId":4711}"#).await;
+    world.replay("listed", json!({"requestedBy": "ann"})).await;
+    world.until_phase("listed", "Completed").await;
+
+    let story = search(&world, "orderId=4711").await;
+    assert_eq!((&story["key"], &story["state"]), (&json!("orderId=4711"), &json!("Replayed")), "{story}");
+    assert_eq!(
+        (&story["events"][0]["kind"], &story["events"][1]["requestedBy"]),
+        (&json!("Failed"), &json!("ann"))
+    );
+    for other in ["orderId=1", "orderId=471"] {
+        let error = search(&world, other).await;
+        assert!(error.as_str().unwrap().contains("audit records without a key"), "{error}");
+    }
+    wire.close().await;
+    world.leave().await;
+}

@@ -21,6 +21,10 @@ async fn status_and_inspect_show_the_same_causes_and_write_nothing() {
         kafka.listener(Listener::SaslTls),
         config.path().display()
     );
+    let json = expect_code(&mut incident.command(&format!("{status} -o json")), "", 0).out;
+    let topic = &serde_json::from_str::<Value>(&json).unwrap()["queues"][0];
+    assert_eq!(topic["trend"][0], 4, "the timestamps show the earlier depth: {topic}");
+    assert_ne!(topic["growth"]["state"], "Unknown", "{topic}");
     let status = expect_code(&mut incident.command(&status), "", 0).out;
     let suggested = status.rsplit_once("redrive ").unwrap().1.replace("\\\n", "");
     let inspection = expect_code(&mut incident.command(&suggested), "", 0).out;
@@ -97,19 +101,52 @@ async fn restore_refuses_a_line_that_is_not_a_record() {
 }
 
 #[tokio::test]
-async fn replay_asks_for_a_start_time_while_records_are_older_than_the_ledger() {
+async fn plan_names_the_start_time_only_while_records_are_older_than_the_ledger() {
     let incident = Incident::new().await;
-    incident.run_on_terminal(REPLAY, "\nn\n", 1);
+    assert_has(&incident.run_on_terminal(REPLAY, "n\n", 1).out, "Start time");
     assert_eq!(incident.kafka.topics().await.len(), 2, "a declined replay has created the ledger");
-    assert_has(&incident.run_on_terminal(REPLAY, "yesterday\n1h\ny\n", 0).err, "Write an age");
+    let recent = incident.run_on_terminal(&format!("{REPLAY} --newer-than 1h"), "y\n", 0).out;
+    assert!(!recent.contains("Start time"), "{recent}");
     assert_eq!(incident.replayed().await, 2);
-    incident.run_on_terminal(REPLAY, "all\ny\n", 0);
+    incident.run_on_terminal(REPLAY, "y\n", 0);
     assert_has(&incident.run(&format!("{REPLAY} -y"), 0).out, "No record is left");
     let later =
         TestRecord::new("later").failed_in_spring(&incident.work_topic, "billing", "shop.Timeout", "");
     incident.kafka.produce(&incident.dead_letter_topic, &[later]).await;
-    incident.run_on_terminal(REPLAY, "y\n", 0);
+    let later = incident.run_on_terminal(REPLAY, "y\n", 0).out;
+    assert!(!later.contains("Start time"), "{later}");
     assert_eq!(incident.replayed().await, 7);
+}
+
+#[tokio::test]
+async fn ordinary_replay_asks_one_question_and_keeps_its_files_in_the_state_directory() {
+    let incident = Incident::new().await;
+    let screen = incident.run_on_screen(&format!("{REPLAY} --search key=customer-1"), "y\n", 0).out;
+    assert_eq!(screen.matches("[y/N]").count(), 1, "{screen}");
+    assert_has(&screen, &format!("shop.Timeout: {TIMEOUT_TEXT}"));
+    assert_has(&screen, "key=customer-1");
+    let count_files = |path: &std::path::Path| std::fs::read_dir(path).unwrap().count();
+    let directory = incident.directory.path();
+    assert_eq!((count_files(directory), count_files(&directory.join("redrive"))), (1, 2));
+}
+
+#[tokio::test]
+async fn topic_without_recent_records_is_known_not_to_grow() {
+    let kafka = Kafka::connect();
+    let topic = kafka.name("quiet-dlt");
+    kafka.create_topic(&topic, 2, &[]).await;
+    let earlier = jiff::Timestamp::now().as_millisecond() - 3_600_000;
+    let record = TestRecord { timestamp: Some(earlier), ..TestRecord::new("old") };
+    kafka.produce(&topic, &[record.failed_in_spring("orders", "billing", "shop.Timeout", "")]).await;
+    let user = kafka.create_user("reader").await;
+    kafka.allow(&user, Resource::OwnTopics, &["READ"]).await;
+    let config = kafka.client_config(&user);
+    let broker = format!("--broker=kafka://{}", kafka.listener(Listener::SaslTls));
+
+    let mut status = redrive(&["status", "-o=json", &broker, "--client-config"]);
+    let status: Value = serde_json::from_str(&expect_code(status.arg(config.path()), "", 0).out).unwrap();
+
+    assert_eq!(status["queues"][0]["growth"]["state"], "Steady", "{status}");
 }
 
 #[tokio::test]
@@ -125,9 +162,9 @@ async fn user_with_two_acls_answers_for_the_ledger_and_the_unknown_facts() {
     let with_file = format!("{REPLAY} -y --ledger {}.ledger.jsonl", incident.dead_letter_topic);
     assert_has(&incident.run(&with_file, 6).err, "--allow-unknown-settings");
     assert_has(&incident.run_on_terminal(REPLAY, "n\n", 1).err, "Only this machine will know");
-    assert_has(&incident.run_on_terminal(REPLAY, "y\nall\nn\n", 1).err, "Continue anyway?");
+    assert_has(&incident.run_on_terminal(REPLAY, "y\nn\n", 1).err, "Continue anyway?");
     assert_eq!(incident.replayed().await, 0);
-    incident.run_on_terminal(REPLAY, "y\n1h\ny\ny\n", 0);
+    incident.run_on_terminal(&format!("{REPLAY} --newer-than 1h"), "y\ny\ny\n", 0);
     incident.run(&format!("{with_file} --allow-unknown-settings"), 0);
     incident.connection = format!("--broker {}", incident.kafka.uri());
     assert_has(&incident.run(&format!("{REPLAY} -y"), 6).err, "lists earlier replays");

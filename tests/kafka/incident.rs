@@ -5,7 +5,7 @@ use std::process::Command;
 use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord};
 use tempfile::TempDir;
 
-use crate::command::{Ended, feed, redrive};
+use crate::command::{Ended, feed, keep_files_in, redrive};
 
 /// Runs its arguments with a terminal as their input, and types its own input into that terminal.
 const TERMINAL: &str = "
@@ -13,6 +13,9 @@ import os, pty, subprocess, sys
 master, slave = pty.openpty()
 os.write(master, sys.stdin.buffer.read() + b'\\x04')
 sys.exit(subprocess.call(sys.argv[1:], stdin=slave))";
+
+/// Runs its arguments with a terminal as their input and their output.
+const SCREEN: &str = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
 
 /// An error text with the nouns that the output must not reword.
 pub(crate) const TIMEOUT_TEXT: &str = "the message queue is full";
@@ -69,7 +72,7 @@ impl Incident {
 
     pub(crate) fn command(&self, words: &str) -> Command {
         let mut command = redrive(&Vec::from_iter(words.split_whitespace()));
-        command.current_dir(&self.directory);
+        keep_files_in(&mut command, &self.directory);
         command
     }
 
@@ -89,9 +92,20 @@ impl Incident {
 
     #[track_caller]
     pub(crate) fn run_on_terminal(&self, words: &str, answers: &str, code: i32) -> Ended {
+        self.run_with(TERMINAL, words, answers, code)
+    }
+
+    /// The standard output is everything that the terminal shows.
+    #[track_caller]
+    pub(crate) fn run_on_screen(&self, words: &str, answers: &str, code: i32) -> Ended {
+        self.run_with(SCREEN, words, answers, code)
+    }
+
+    #[track_caller]
+    fn run_with(&self, script: &str, words: &str, answers: &str, code: i32) -> Ended {
         let command = self.on_topic(words);
         let mut terminal = Command::new("python3");
-        terminal.args(["-c", TERMINAL]).arg(command.get_program()).args(command.get_args());
+        terminal.args(["-c", script]).arg(command.get_program()).args(command.get_args());
         for (name, value) in command.get_envs() {
             match value {
                 Some(value) => terminal.env(name, value),

@@ -5,7 +5,7 @@ use std::process::Command;
 use redrive_testkit::kafka::{Kafka, Listener, TestRecord, User};
 use tempfile::{NamedTempFile, TempDir};
 
-use crate::command::redrive;
+use crate::command::{keep_files_in, redrive};
 use crate::printed::Printed;
 
 /// The flags of a replay that waits neither for a consumer nor for returns.
@@ -83,7 +83,7 @@ impl Orders {
                 .arg("--client-config")
                 .arg(file.path()),
         };
-        command.current_dir(self.directory.path());
+        keep_files_in(&mut command, &self.directory);
         command
     }
 

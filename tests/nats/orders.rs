@@ -6,7 +6,7 @@ use redrive_testkit::nats::{Answer, Ledger, Nats, TestMessage, merged, sorted_bo
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::command::redrive;
+use crate::command::{keep_files_in, redrive};
 use crate::printed::Printed;
 
 /// Stores `orders.>`, with the retention `limits`.
@@ -98,7 +98,7 @@ impl Orders {
     /// A command with only these arguments.
     pub(crate) fn redrive(&self, arguments: &[&str]) -> Command {
         let mut command = redrive(arguments);
-        command.current_dir(self.directory.path());
+        keep_files_in(&mut command, &self.directory);
         command
     }
 

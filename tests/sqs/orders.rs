@@ -5,7 +5,7 @@ use std::process::Command;
 use redrive_testkit::sqs::{BROKER_URI, Sqs, TestMessage, User};
 use tempfile::TempDir;
 
-use crate::command::redrive;
+use crate::command::{keep_files_in, redrive};
 use crate::printed::Printed;
 
 /// The flags of a replay that does not wait for returns.
@@ -73,7 +73,7 @@ impl Orders {
     /// A command with the user's keys, and only these arguments.
     pub(crate) fn redrive(&self, arguments: &[&str]) -> Command {
         let mut command = redrive(arguments);
-        command.env("AWS_ACCESS_KEY_ID", &self.user.access_key).current_dir(self.directory.path());
+        keep_files_in(&mut command, &self.directory).env("AWS_ACCESS_KEY_ID", &self.user.access_key);
         command
     }
 

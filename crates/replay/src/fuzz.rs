@@ -7,8 +7,10 @@ use crate::dead_letter::stack_trace;
 use crate::edit::JsonPatch;
 use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::inspection::search::{SearchableText, TextSearch};
+use crate::inspection::story::{CopyPlace, MessageCopy};
 use crate::kafka::record::{NewRecord, Record, RecordHeader, RecordSource};
 use crate::message::body::{BodyFormat, DecodedBody, MAX_DECODED_BYTES};
+use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, Properties};
 use crate::nats::format::{Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage};
 use crate::sqs::format::{
@@ -157,7 +159,7 @@ fn check_dead_letter(message: &Message) {
     let queues = PipelineQueues::default();
     let context = FailureContext::built_in(&queues);
     context.attempts(message);
-    context.frameworks.failure_time(message);
+    MessageCopy::read(message, Fingerprint::of(message), CopyPlace::Settled, context);
     SearchableText::of(message, context, &EVERYTHING, 0);
     let exported = ExportedMessage::new(message.clone(), &checked_cause(message), &EVERYTHING);
     let line = serde_json::to_vec(&exported).expect("JSON");

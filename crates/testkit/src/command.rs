@@ -6,6 +6,8 @@ use std::process::{Command, Output, Stdio};
 
 use crate::{aws, test_cluster};
 
+const STATE_HOME: &str = "XDG_STATE_HOME";
+
 /// How a command ended, and what it printed.
 pub struct Ended {
     pub code: i32,
@@ -21,7 +23,7 @@ impl From<Output> for Ended {
 }
 
 /// A `redrive` command in the project's directory, without any `REDRIVE_*` and `NATS_*` environment variables, and
-/// without access to AWS or to the developer's own cluster.
+/// without access to AWS or to the developer's own cluster and archives.
 pub fn redrive(arguments: &[&str]) -> Command {
     let mut command =
         Command::new(std::env::var_os("CARGO_BIN_EXE_redrive").expect("Cargo or nextest runs the test"));
@@ -32,7 +34,13 @@ pub fn redrive(arguments: &[&str]) -> Command {
     }
     test_cluster::isolate(&mut command);
     aws::isolate(&mut command).args(arguments).current_dir(project_directory());
+    command.env(STATE_HOME, std::env::temp_dir().join("redrive-test-state"));
     command
+}
+
+/// Lets a `redrive` command run in this directory, with `redrive` inside it as its state directory.
+pub fn keep_files_in(command: &mut Command, directory: impl AsRef<Path>) -> &mut Command {
+    command.env(STATE_HOME, directory.as_ref()).current_dir(directory)
 }
 
 /// Runs a command to completion with this standard input, which it need not read entirely.

@@ -30,6 +30,8 @@ pub(super) struct StoryCollector {
     pub(super) report: StoryReport,
     gaps: SearchGaps,
     export_bytes: usize,
+    /// Whether a search for the key has met audit records from before the pipeline listed it.
+    has_keyless_records: bool,
 }
 
 /// Adds a message without its foreign headers, unless it belongs to another pipeline.
@@ -57,7 +59,14 @@ fn is_own(queue: &ReadableQueue, message: &Message) -> bool {
 
 impl StoryCollector {
     pub(super) fn new(query: StoryQuery, evidence: StoryEvidence) -> Self {
-        Self { query, evidence, report: StoryReport::default(), gaps: SearchGaps::default(), export_bytes: 0 }
+        Self {
+            query,
+            evidence,
+            report: StoryReport::default(),
+            gaps: SearchGaps::default(),
+            export_bytes: 0,
+            has_keyless_records: false,
+        }
     }
 
     /// `fingerprint` is that of the message with its foreign headers.
@@ -120,6 +129,9 @@ impl StoryCollector {
         let Ok(time) = record.time.parse() else { return };
         let is_match = self.query.message_id.as_ref().is_none_or(|id| Some(id) == record.message_id.as_ref())
             && self.query.search.as_ref().is_none_or(|search| matches_record(queue, search, record));
+        self.has_keyless_records |= record.key.is_none()
+            && self.query.search.as_ref().is_some_and(|search| queue.wanted_key(search).is_some())
+            && queue.pipeline.as_ref().is_some_and(|pipeline| pipeline.spec.audited_key().is_some());
         let about = &record.about;
         let recorded = RecordedMove {
             kind: match record.outcome {
@@ -139,6 +151,9 @@ impl StoryCollector {
             message_id: record.message_id.clone(),
             fingerprint: record.fingerprint.as_ref().and_then(|text| text.parse().ok()),
             replay_id: record.replay_id.clone(),
+            key: record.key.clone().filter(|_| queue.why_key_is_hidden().is_none()),
+            error_type: record.error_type.clone(),
+            failed: record.failed,
         };
         self.evidence.add_move(recorded, is_match);
     }
@@ -151,6 +166,9 @@ impl StoryCollector {
         report
             .not_searched
             .extend(gaps.map(|gap| format!("among the {messages} that have left {searched_queue}, {gap}")));
+        if self.has_keyless_records {
+            report.not_searched.push("audit records without a key (search for the message id)".to_owned());
+        }
         if evidence.has_dropped_matches() {
             report
                 .not_searched
@@ -169,7 +187,7 @@ impl StoryCollector {
     }
 }
 
-/// A record has the message's id, and the headers that the pipeline listed at the time.
+/// A record has the message's id, and the headers and the key that the pipeline listed at the time.
 fn matches_record(queue: &ReadableQueue, search: &TextSearch, record: &AuditRecord) -> bool {
     let is_visible = |name: &String| queue.headers.as_ref().is_none_or(|listed| listed.contains(name));
     let mut headers =
@@ -177,12 +195,18 @@ fn matches_record(queue: &ReadableQueue, search: &TextSearch, record: &AuditReco
             Value::String(text) => (name, text.clone()),
             other => (name, other.to_string()),
         });
-    if let Some(wanted) = queue.wanted_key(search) {
-        let Some(KeyLocation::Header(key)) = &queue.key else { return false };
-        return headers.any(|(name, value)| name == key && wanted.matches(&value));
+    let key = record.key.as_deref().filter(|_| queue.why_key_is_hidden().is_none());
+    if let Some((location, wanted)) = queue.key.as_ref().zip(queue.wanted_key(search)) {
+        return match location {
+            KeyLocation::Header(own) => headers.any(|(name, value)| name == own && wanted.matches(&value)),
+            KeyLocation::Body(_) | KeyLocation::RecordKey => key
+                .and_then(|key| key.strip_prefix(&location.label("")))
+                .is_some_and(|key| wanted.matches(key)),
+        };
     }
     let mut text = SearchableText::default();
     record.message_id.iter().for_each(|id| text.add_field("messageId", id));
+    key.iter().for_each(|key| text.add_field("key", key));
     headers.for_each(|(name, value)| text.add_field("header", &format!("{name}={value}")));
     search.is_match(&[], &text.fields)
 }

@@ -109,6 +109,7 @@ impl DlqReplay {
         let settings = settings.and_then(|settings| settings.with_frameworks(pipeline.frameworks()));
         let mut settings = settings.map_err(with_patch)?;
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
+        settings.audit_key = pipeline.spec.audited_key();
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
         pipeline.spec.adapt_to_topics(spec, &checked, &mut settings);
         pipeline.complete_settings(spec, &checked, &mut settings);
@@ -204,6 +205,7 @@ impl DlqReplaySpec {
             allow_body: policy.allow_body,
             frameworks: FrameworkTable::default(),
             audit_headers: without_error_texts(&policy.audit_headers, FrameworkTable::BUILT_IN),
+            audit_key: None,
             external_dlq: places.external_dlq,
             rewriting,
             edit,

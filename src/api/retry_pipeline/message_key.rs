@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::{rules, schema};
+use super::RetryPipelineSpec;
 
 /// The value by which a team knows a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -30,6 +31,23 @@ impl MessageKey {
             Self::Body(_) => "spec.messageKey.body",
             Self::Header(_) => "spec.messageKey.header",
         }
+    }
+}
+
+impl RetryPipelineSpec {
+    /// The key, if `auditHeaders` lists its header or its pointer.
+    pub(crate) fn listed_key(&self) -> Option<&MessageKey> {
+        let listed = &self.replay_policy.as_ref()?.audit_headers;
+        self.message_key
+            .as_ref()
+            .filter(|(MessageKey::Body(name) | MessageKey::Header(name))| listed.contains(name))
+    }
+
+    /// The key that audit records have. A policy that hides bodies also hides a key in them.
+    pub(crate) fn audited_key(&self) -> Option<KeyLocation> {
+        let allows_body = self.replay_policy.as_ref()?.allow_body;
+        let is_allowed = |key: &&MessageKey| allows_body || matches!(key, MessageKey::Header(_));
+        self.listed_key().filter(is_allowed).map(MessageKey::to_location)
     }
 }
 

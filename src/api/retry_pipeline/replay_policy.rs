@@ -112,6 +112,7 @@ pub struct ReplayPolicy {
     /// Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show
     /// the error type, the dead-letter reason, and the original exchange and routing key. Headers with
     /// an error message or a stack trace are shown only by `redrive inspect` and `redrive export`.
+    /// List the header or the pointer of messageKey, such as /orderId, to find replayed messages by their key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 32),

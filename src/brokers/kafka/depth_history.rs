@@ -4,7 +4,6 @@ use jiff::Timestamp;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::inspection::depth_trend::trend_ages;
 
-use super::client::{OffsetAt, Offsets};
 use super::ledger::DeadLetterTopic;
 use crate::brokers::interface::{BrokerError, EarlierDepth};
 
@@ -14,25 +13,21 @@ pub(super) async fn read_depth_history(topic: &DeadLetterTopic) -> Result<Vec<Ea
     let snapshot = topic.snapshot().await?;
     let records = snapshot.find_records().await?;
     let mut newest = snapshot.read(records.last_of_partitions());
+    let mut last_times = Vec::new();
     while let Some(letter) = newest.next().await? {
         if FrameworkTable::BUILT_IN.recorded_time(&letter.message).is_none() {
             return Ok(Vec::new());
         }
+        last_times.push((letter.identity.position.partition, letter.timestamp));
     }
-    let count_before = |starts: Offsets| {
-        let end = |partition| starts.get(&partition).copied().filter(|offset| *offset >= 0);
-        records.clone().before(|partition| end(partition).unwrap_or(i64::MAX)).count()
-    };
     let now = Timestamp::now();
     let mut history = Vec::new();
-    let mut depth = 0;
     for age in trend_ages() {
-        // Most topics have no recent record, and need only one request.
-        if depth < records.count() {
-            let at = OffsetAt::Time((now - age).as_millisecond());
-            depth = count_before(topic.client.offsets(snapshot.topic(), at).await?);
-        }
-        history.push(EarlierDepth { age: age.unsigned_abs(), depth });
+        let time = (now - age).as_millisecond();
+        let grown = last_times.iter().filter(|(_, last)| *last >= time).map(|(partition, _)| *partition);
+        let starts = topic.client.offsets_at_time(snapshot.topic(), grown.collect(), time).await?;
+        let earlier = records.clone().before(|partition| starts.get(&partition).copied().unwrap_or(i64::MAX));
+        history.push(EarlierDepth { age: age.unsigned_abs(), depth: earlier.count() });
     }
     Ok(history)
 }

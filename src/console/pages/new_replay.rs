@@ -345,7 +345,7 @@ fn fields(
         } } }
         @if is_direct && watches_consumers {
             label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {
-                "Without consumers" small { "Moves " (words.messages) " even if their target has no consumer. Otherwise the replay waits for one." }
+                "Without consumers" small { "Moves " (words.messages) " even if their target has no consumer. Otherwise the replay waits for one. This turns the adaptive pace off, because no consumer would test a cause." }
             } }
         }
         @if capabilities.has_consumer_groups && !is_aside {
@@ -433,7 +433,7 @@ async fn make_plan(
         "pace": {"messagesPerSecond": form.rate},
         "guard": form.without_consumers.then(|| json!({"requireConsumers": false})),
         "allowFanout": form.allow_fanout,
-        "adaptivePace": form.is_adaptive,
+        "adaptivePace": form.is_adaptive && !form.without_consumers,
         "justification": form.justification,
         "requesterAccount": console.account()?,
         "suspend": has_cluster,

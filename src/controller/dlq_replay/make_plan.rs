@@ -13,7 +13,7 @@ use super::planning::PlanFailure;
 use super::stored_plans::WITHHELD_CHECK;
 use super::{decoded, line, recovery_inputs, resolve};
 use crate::api::conditions::{ReplayReason, cut};
-use crate::api::{DlqReplay, Finding, MAX_FINDING, ReplayPlan, RetryPipeline, Severity};
+use crate::api::{DlqReplay, Finding, MAX_FINDING, MessageKey, ReplayPlan, RetryPipeline, Severity};
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
@@ -99,6 +99,7 @@ pub(super) async fn make_plan(
     }
     plan.shown.findings.extend(replay.capped_rate_finding(pipeline));
     plan.shown.findings.extend(check_headers(pipeline));
+    plan.shown.findings.extend(check_key(pipeline));
     plan.shown.findings.extend(check_audit(context, words).await);
     Ok(plan)
 }
@@ -169,6 +170,16 @@ async fn check_audit(context: &Context, words: BrokerWords) -> Option<Finding> {
     );
     let check = ReplayReason::AuditStreamUnavailable.to_string();
     Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) })
+}
+
+/// A finding if the pipeline lists a key that audit records omit. It is not part of the plan's hash.
+fn check_key(pipeline: &RetryPipeline) -> Option<Finding> {
+    let Some(MessageKey::Body(pointer)) = pipeline.spec.listed_key() else { return None };
+    let message = format!(
+        "replayPolicy.auditHeaders lists {pointer}, but audit records get a key from the body only with replayPolicy.allowBody"
+    );
+    let finding = Finding { severity: Severity::Warning, check: "KeyOmitted".to_owned(), message };
+    pipeline.spec.audited_key().is_none().then_some(finding)
 }
 
 /// A finding if the pipeline lists headers that plans and audit records omit. It is not part of the plan's hash.

@@ -3,6 +3,7 @@
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use redrive_replay::edit::EditRecord;
 use redrive_replay::message::{HeaderTable, HeaderValue};
 use redrive_replay::run::from_epoch_millis;
@@ -11,7 +12,7 @@ use serde_json::{Value as Json, json};
 
 use crate::api::ReplayOperation;
 use crate::api::conditions::cut;
-use crate::replay_worker::transfer::MovedMessage;
+use crate::replay_worker::transfer::{MovedMessage, audited};
 
 /// The version of the schema of records.
 const VERSION: u32 = 1;
@@ -87,6 +88,13 @@ pub(crate) struct AuditRecord<Subject = AuditSubject> {
     pub(crate) fingerprint: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replay_id: Option<String>,
+    /// As `NAME=VALUE`, if the pipeline allows it. Only then does the record have the error type and the time of the failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) key: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) error_type: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) failed: Option<Timestamp>,
     /// Where the message was first published, or else its exchange and routing key when it was read.
     pub(crate) origin: AuditedRoute,
     /// Where it was published; `None` if it was deleted.
@@ -117,8 +125,16 @@ impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
         };
         let message = &entry.message;
         let kept = |name: &String| Some((name.clone(), json(message.properties.header(name)?)));
+        let text = |name| Some(message.properties.header(name)?.as_text()?.to_owned());
+        let failed = match message.properties.header(audited::FAILED) {
+            Some(HeaderValue::Timestamp(seconds)) => Timestamp::from_second(seconds.cast_signed()).ok(),
+            _ => None,
+        };
         Self {
             version: VERSION,
+            key: text(audited::KEY),
+            error_type: text(audited::ERROR_TYPE),
+            failed,
             message_id: message.properties.message_id.clone(),
             fingerprint: entry.fingerprint.map(|fingerprint| fingerprint.to_string()),
             replay_id: entry.replay_id.clone(),

@@ -22,7 +22,7 @@ use crate::brokers::interface::{
 use crate::replay_worker::plan::{WorkerPlan, build_classifier};
 use crate::replay_worker::report::progress::Progress;
 use crate::replay_worker::transfer::{
-    ReturnTracker, SharedChecklist, TransferJournal, TransferPart, TransferRun,
+    AuditedFields, ReturnTracker, SharedChecklist, TransferJournal, TransferPart, TransferRun,
 };
 
 /// After this wait for a lock, the broker's statistics include the messages from before it.
@@ -324,7 +324,7 @@ impl ReplayTask {
                 names: run.names,
                 ..EngineOptions::default()
             },
-            audit_headers: Some(run.audit_headers.clone()),
+            audited: Some(AuditedFields::of(run)),
             journal: started.journal.clone(),
         })
     }

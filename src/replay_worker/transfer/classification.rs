@@ -6,7 +6,6 @@ use std::cell::LazyCell;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
-use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::edit::{AppliedEdit, EditRecord};
 use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
@@ -22,6 +21,7 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
 pub(super) use self::leased::LeasedClassification;
+use super::audited::AuditedFields;
 use super::part::TransferPart;
 use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
 
@@ -85,7 +85,7 @@ pub(super) struct Classification {
     pub(super) parts: Vec<TransferPart>,
     /// The transfer whose sessions publish the messages of all parts.
     pub(super) transfer: Arc<dyn Transfer>,
-    pub(super) audit_headers: Option<Vec<String>>,
+    pub(super) audited: Option<AuditedFields>,
     /// The driver sets it before it starts the first consumer.
     pub(super) fence: Arc<OnceLock<RunFence>>,
     pub(super) leased: Option<LeasedClassification>,
@@ -197,8 +197,8 @@ impl Classification {
         let Some(PartMatch { fingerprint, part, position, is_above_limit }) = found else {
             return leave(self.reason_for_unplanned(&message, fence));
         };
-        let original = Arc::new(match &self.audit_headers {
-            Some(listed) => audited_part(&message, listed),
+        let original = Arc::new(match &self.audited {
+            Some(fields) => fields.extract(&message),
             None => without_body(&message),
         });
         let content = MessageContent {
@@ -295,20 +295,6 @@ impl Classification {
     fn pack_original(&self, original: Outgoing) -> Option<Arc<PendingPublish>> {
         Some(Arc::new(PendingPublish { is_original: true, ..self.pack(original)? }))
     }
-}
-
-/// The fields that the audit record needs. Copying all headers would take more memory and time than a typical body.
-fn audited_part(message: &Message, listed: &[String]) -> Message {
-    let (exchange, routing_key) = origin::arrival(message);
-    let (exchange, routing_key) = origin::origin(message).map_or_else(
-        || (exchange.to_owned(), routing_key.to_owned()),
-        |origin| (origin.exchange, origin.routing_key),
-    );
-    let headers =
-        listed.iter().filter_map(|name| Some((name.clone(), message.properties.header(name)?.clone())));
-    let message_id = message.properties.message_id.clone();
-    let properties = Properties { headers: Some(headers.collect()), message_id, ..Properties::default() };
-    Message { exchange, routing_key, properties, ..Message::default() }
 }
 
 /// Unlike the position of a message, this is the same in each pass.

@@ -4,6 +4,7 @@
 //! session is lost, `opening` connects again. Deliveries pass `classification` on their way to the engine. Bounded
 //! channels connect the parts, and a message that stays in the queue takes only a few bytes of memory.
 
+pub(super) mod audited;
 mod checklist;
 mod classification;
 mod driver;
@@ -20,6 +21,7 @@ use redrive_replay::run::ReplayControls;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::audited::AuditedFields;
 pub(crate) use self::checklist::{SharedChecklist, UnmovedMessages};
 use self::classification::{Classification, LeasedClassification};
 use self::driver::{Driver, DriverParts, Inputs};
@@ -45,8 +47,8 @@ pub(crate) struct TransferRun {
     pub(crate) queue: String,
     pub(crate) setup: Setup,
     pub(crate) options: EngineOptions,
-    /// If set, the journal gets only these headers of each message, its id, and its origin as exchange and routing key.
-    pub(crate) audit_headers: Option<Vec<String>>,
+    /// If set, the journal gets only these fields of each message.
+    pub(crate) audited: Option<AuditedFields>,
     pub(crate) journal: Arc<dyn TransferJournal>,
 }
 
@@ -70,7 +72,7 @@ impl TransferRun {
     /// before the run has begun.
     pub(crate) async fn run(self, steering: TransferSteering) -> Result<RunEnd, BrokerError> {
         let words = self.options.words();
-        let Self { parts, check, queue, setup, options, audit_headers, journal } = self;
+        let Self { parts, check, queue, setup, options, audited, journal } = self;
         let tracked = Vec::from_iter(parts.iter().map(|part| part.tracking.clone()));
         let transfer = tracked[0].transfer.clone();
         let TransferSteering { controls, test_requests, stop, reports } = steering;
@@ -81,13 +83,8 @@ impl TransferRun {
             .extent
             .leased()
             .map(|_| LeasedClassification::new(options.planned.is_some(), journal.keeps_messages()));
-        let classification = Classification {
-            parts,
-            transfer: transfer.clone(),
-            audit_headers,
-            fence: Arc::clone(&fence),
-            leased,
-        };
+        let classification =
+            Classification { parts, transfer: transfer.clone(), audited, fence: Arc::clone(&fence), leased };
         let classification = tokio::spawn(classification.run(inbox.deliveries, classified_sender));
         let clock = WallClock::start();
         let opening =

@@ -16,7 +16,7 @@ use rstest::rstest;
 use serde_json::Value;
 use tokio::signal::unix;
 
-use crate::command::{Ended, redrive};
+use crate::command::{Ended, keep_files_in, redrive};
 use crate::replay_queues::{DLQ, WORK, deliveries, empty, fill, queues};
 use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, eventually, in_vhost};
@@ -38,7 +38,7 @@ pub(super) fn command(v: &Vhost, words: &str) -> Command {
         DLQ,
     ]);
     fs::create_dir_all(directory(v)).unwrap();
-    command.env("REDRIVE_BROKER_PASSWORD", &endpoint.credentials.password).current_dir(directory(v));
+    keep_files_in(&mut command, directory(v)).env("REDRIVE_BROKER_PASSWORD", &endpoint.credentials.password);
     command
 }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use lapin::BasicProperties;
+use redrive_testkit::command::keep_files_in;
 use serde_json::json;
 
 use super::{Started, broker_command, browse, console, without_cluster};
@@ -32,7 +33,8 @@ async fn upload_is_restored_once_and_only_with_write_rights() {
     let requester = console(&world, "requester", &["get", "list", "create", "patch"]).await;
     let viewer = console(&world, "viewer", &["get", "list"]).await;
     let directory = tempfile::tempdir().unwrap();
-    let writing = Started::new(without_cluster(&world).arg("--allow-writes").current_dir(&directory)).await;
+    let writing =
+        Started::new(keep_files_in(without_cluster(&world).arg("--allow-writes"), &directory)).await;
     let reading = Started::new(&mut without_cluster(&world)).await;
 
     browse("restore", &[&requester.word, &viewer.word, &writing.word, &reading.word, &world.vhost]).await;
@@ -73,7 +75,7 @@ async fn lost_connection_shows_true_counts_and_the_advice_restores_the_rest() {
     fs::write(&export, run_on_broker(&world, "export", &["--queue", "original"]).await).unwrap();
     let tunnel = Tunnel::start(vec![world.broker.amqp.replace("amqp://", "")]).await;
     let mut command = broker_command(&world, "console", &format!("amqp://{}", tunnel.address));
-    let writing = Started::new(command.arg("--allow-writes").current_dir(&directory)).await;
+    let writing = Started::new(keep_files_in(command.arg("--allow-writes"), &directory)).await;
 
     let cut = async {
         while wire.ready("copy").await < 250 {

@@ -109,7 +109,7 @@ impl MessageStory {
         match (&self.key, &self.id) {
             (Some(key), Some(id)) => format!("{key} ({id})"),
             (Some(name), None) | (None, Some(name)) => name.clone(),
-            (None, None) => "without an id".to_owned(),
+            (None, None) => "A match without an id".to_owned(),
         }
     }
 

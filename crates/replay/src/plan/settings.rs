@@ -11,6 +11,7 @@ use crate::edit::MessageEdit;
 use crate::exits::planned::PlannedRoutes;
 use crate::exits::{ExitKind, ExitQuery, TargetUse};
 use crate::framework::{FrameworkColumn, FrameworkTable};
+use crate::inspection::key::KeyLocation;
 use crate::message::fingerprint::Fingerprint;
 use crate::plan::messages::PlannedMessages;
 use crate::plan::preflight::RequestedRun;
@@ -43,6 +44,8 @@ pub struct RunSettings {
     pub allow_body: bool,
     /// Headers that a plan and the audit trail may show.
     pub audit_headers: Vec<String>,
+    /// Set if audit records may have the key of each message.
+    pub audit_key: Option<KeyLocation>,
     /// The rules for rewriting messages.
     pub rewriting: Rewriting,
     /// The user's changes to each message, and the settings for string headers and originals.

@@ -32,8 +32,6 @@ pub(crate) enum OffsetAt {
     /// The end for a reader of committed records: the start of the oldest open transaction, if there is one.
     LastStable,
     HighWatermark,
-    /// The first record with this timestamp or a later one, in milliseconds since 1970. The offset is -1 without one.
-    Time(i64),
 }
 
 impl KafkaClient {
@@ -59,6 +57,22 @@ impl KafkaClient {
     /// Fails unless every partition answers.
     pub(crate) async fn offsets(&self, topic: &Topic, at: OffsetAt) -> Result<Offsets, BrokerError> {
         let listed = self.list_offsets(topic, at).await?;
+        Ok(listed.into_iter().map(|(partition, listed)| (partition, listed.offset)).collect())
+    }
+
+    /// The first record with this timestamp or a later one, in milliseconds since 1970. Each of the `partitions` must have
+    /// such a record: krafka takes the answer "none" for an outage, and repeats the request until its timeout.
+    pub(crate) async fn offsets_at_time(
+        &self,
+        topic: &Topic,
+        partitions: Vec<i32>,
+        millis: i64,
+    ) -> Result<Offsets, BrokerError> {
+        if partitions.is_empty() {
+            return Ok(Offsets::new());
+        }
+        let options = ListOffsetsOptions::default().read_committed(true);
+        let listed = self.request_offsets(topic, partitions, OffsetSpec::Timestamp(millis), options).await?;
         Ok(listed.into_iter().map(|(partition, listed)| (partition, listed.offset)).collect())
     }
 
@@ -99,12 +113,20 @@ impl KafkaClient {
         let spec = match at {
             OffsetAt::Earliest => OffsetSpec::Earliest,
             OffsetAt::LastStable | OffsetAt::HighWatermark => OffsetSpec::Latest,
-            OffsetAt::Time(millis) => OffsetSpec::Timestamp(millis),
         };
-        let specs: Vec<_> = (0..topic.partitions)
-            .map(|partition| (TopicPartition::new(&topic.name, partition), spec))
-            .collect();
         let options = ListOffsetsOptions::default().read_committed(at != OffsetAt::HighWatermark);
+        self.request_offsets(topic, 0..topic.partitions, spec, options).await
+    }
+
+    async fn request_offsets(
+        &self,
+        topic: &Topic,
+        partitions: impl IntoIterator<Item = i32>,
+        spec: OffsetSpec,
+        options: ListOffsetsOptions,
+    ) -> Result<BTreeMap<i32, ListedOffset>, BrokerError> {
+        let specs: Vec<_> =
+            partitions.into_iter().map(|partition| (TopicPartition::new(&topic.name, partition), spec)).collect();
         self.call(KafkaCall::Topic(Operation::Describe, &topic.name), |kafka| async move {
             let results = admin(&kafka).list_offsets(specs, options).await?;
             results.into_iter().map(|(key, listed)| Ok((key.partition, listed?))).collect()

@@ -10,6 +10,8 @@ mod dead_letters;
 mod entry;
 mod error;
 mod file;
+#[cfg(any(test, fuzzing))]
+pub(crate) mod fuzz;
 mod index;
 mod log_end;
 mod offset_set;

@@ -34,7 +34,7 @@ pub(super) struct ReadSource {
 
 pub(crate) struct DeadLetter {
     pub(crate) identity: RecordIdentity,
-    timestamp: i64,
+    pub(crate) timestamp: i64,
     /// The size of its key, value and headers.
     pub(crate) bytes: usize,
     pub(crate) message: Message,

@@ -105,7 +105,7 @@ pub async fn run<J: MessageClassifier, R: Journal>(
         queue: from.queue,
         setup: Setup { limits, controls: controls.borrow().clone(), checkpoint, planned },
         options: EngineOptions::default(),
-        audit_headers: None,
+        audited: None,
         journal: Arc::new(JournalAdapter(journal)),
     };
     run.run(TransferSteering { controls, test_requests: Arc::default(), stop, reports }).await

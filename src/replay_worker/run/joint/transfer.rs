@@ -13,7 +13,7 @@ use super::JointRun;
 use super::check::{CheckedPart, JointCheck};
 use super::journal::JointJournal;
 use super::member::{JointMember, Membership};
-use crate::replay_worker::transfer::{RunReport, TransferPart, TransferRun, TransferSteering};
+use crate::replay_worker::transfer::{AuditedFields, RunReport, TransferPart, TransferRun, TransferSteering};
 
 pub(super) enum JointTransferEnd {
     /// One part has ended it. Another transfer can follow a count of the returns.
@@ -118,7 +118,7 @@ fn to_transfer_run(
         queue: run.from.clone(),
         setup: Setup { limits, controls, checkpoint: None, planned: None },
         options,
-        audit_headers: Some(run.audit_headers.clone()),
+        audited: Some(AuditedFields::of(run)),
         journal,
     }
 }

@@ -127,7 +127,8 @@ impl Account {
 }
 
 fn read_archives(v: &Vhost) -> BTreeSet<usize> {
-    let paths = fs::read_dir(directory(v)).unwrap().map(|entry| entry.unwrap().path());
+    let paths =
+        fs::read_dir(directory(v).join("redrive")).into_iter().flatten().map(|entry| entry.unwrap().path());
     let archives = paths.filter(|path| path.to_string_lossy().ends_with(".archive.jsonl"));
     let text = String::from_iter(archives.map(|path| fs::read_to_string(path).unwrap()));
     let id = |line: Value| line["properties"]["messageId"].as_str().unwrap().parse().unwrap();

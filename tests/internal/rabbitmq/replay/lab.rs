@@ -34,8 +34,8 @@ use crate::internal_tests::rabbitmq::client::{broker, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK};
 use crate::internal_tests::rabbitmq::support::{PATIENCE, Version, Vhost, eventually, guard};
 use crate::replay_worker::transfer::{
-    JournalError, MovedMessage, ReturnTracker, RunReport, SharedChecklist, TransferJournal, TransferPart,
-    TransferRun, TransferSteering,
+    AuditedFields, JournalError, MovedMessage, ReturnTracker, RunReport, SharedChecklist, TransferJournal,
+    TransferPart, TransferRun, TransferSteering,
 };
 
 /// The replay's name in the header `header::REQUEST`.
@@ -268,7 +268,7 @@ impl Start {
                 planned: None,
             },
             options: EngineOptions { extent, ..EngineOptions::default() },
-            audit_headers: Some(Vec::new()),
+            audited: Some(AuditedFields::default()),
             journal: Arc::new(self.memory),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use crate::cause::Cause;
+use crate::cause::{Cause, UNTYPED_ERROR};
 use crate::dead_letter::broker_rules::{first_failure_millis, record_key};
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
@@ -133,6 +133,7 @@ impl MessageCopy {
         let text = context.frameworks.error_message(message).filter(|_| matches!(cause, Cause::Error { .. }));
         let first_line = text.as_deref().and_then(|text| text.lines().next());
         let error = match first_line {
+            Some(line) if cause.summary() == UNTYPED_ERROR => line.to_owned(),
             Some(line) => format!("{}: {line}", cause.summary()),
             None => cause.summary().to_owned(),
         };

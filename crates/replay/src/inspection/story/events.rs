@@ -68,6 +68,7 @@ impl MessageEvidence<'_> {
         self.copies.sort_by_key(|copy| (copy.history.replays, copy.failed));
         let mut events = self.list_moves();
         self.add_restores(&mut events);
+        self.add_recorded_failures(&mut events);
         self.add_failures(&mut events);
         self.add_unrecorded_removals(&mut events);
         events.sort_by_key(|event| event.order);
@@ -87,13 +88,18 @@ impl MessageEvidence<'_> {
         };
         let may_be_discarded = matches!(state, StoryState::Discarded | StoryState::Removed);
         Some(MessageStory {
-            key: self.copies.iter().find_map(|copy| copy.key.clone()),
+            key: self.find_key(),
             id: self.find_id(),
             state,
             queues: Vec::from_iter(queues),
             undo: last_move.filter(|_| may_be_discarded).and_then(|last| self.find_undo(last)),
             events: events.into_iter().map(|ordered| ordered.event).collect(),
         })
+    }
+
+    fn find_key(&self) -> Option<String> {
+        let of_copy = self.copies.iter().find_map(|copy| copy.key.clone());
+        of_copy.or_else(|| self.moves.iter().find_map(|recorded| recorded.key.clone()))
     }
 
     /// Prefers the last id in the dead-letter queue, because a kept original has a new one in a log.
@@ -183,6 +189,27 @@ impl MessageEvidence<'_> {
         copy.failed.unwrap_or_default().saturating_mul(1_000).min(latest.unwrap_or(u64::MAX)).max(earliest)
     }
 
+    /// The failures of which only an audit record is left.
+    fn add_recorded_failures(&self, events: &mut Vec<OrderedEvent>) {
+        let mut known = BTreeSet::from_iter(self.copies.iter().map(|copy| copy.failed));
+        let mut moves = self.moves.clone();
+        moves.sort_by_key(|recorded| recorded.time);
+        let mut kind = StoryEventKind::Failed;
+        for recorded in moves {
+            let seconds = recorded.failed.map(|time| time.as_second().unsigned_abs());
+            if recorded.error_type.is_some() && known.insert(seconds) {
+                let mut failure =
+                    OrderedEvent::undated(kind, to_epoch_millis(recorded.time).saturating_sub(1));
+                failure.event.time = recorded.failed;
+                failure.event.error.clone_from(&recorded.error_type);
+                events.push(failure);
+            }
+            if matches!(recorded.kind, StoryEventKind::Replayed | StoryEventKind::Edited) {
+                kind = StoryEventKind::FailedAgain;
+            }
+        }
+    }
+
     fn add_failures(&self, events: &mut Vec<OrderedEvent>) {
         let mut failures = BTreeSet::new();
         for copy in self.copies.iter().filter(|copy| failures.insert((copy.history.replays, copy.failed))) {
@@ -194,7 +221,7 @@ impl MessageEvidence<'_> {
             events.push(failure);
         }
         let (Some(first), Some(last)) = (self.copies.first(), self.copies.last()) else { return };
-        if first.history.replays > 0 {
+        if first.history.replays > 0 && events.iter().all(|one| one.event.kind != StoryEventKind::Failed) {
             let mut failure = OrderedEvent::undated(StoryEventKind::Failed, 0);
             failure.event.time = first.history.first_failure.map(to_whole_seconds);
             events.push(failure);

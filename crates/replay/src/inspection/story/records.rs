@@ -16,6 +16,10 @@ pub struct RecordedMove {
     pub fingerprint: Option<Fingerprint>,
     /// Of the copy that was published.
     pub replay_id: Option<String>,
+    /// As `NAME=VALUE`. Few records have it, and the failure before the move.
+    pub key: Option<String>,
+    pub error_type: Option<String>,
+    pub failed: Option<Timestamp>,
 }
 
 /// What a replay does to all its messages. It explains a header for which no audit record is found.

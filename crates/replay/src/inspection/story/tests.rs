@@ -77,6 +77,9 @@ fn moved(message: &Message, kind: StoryEventKind, replay: &str, seconds: u64) ->
         message_id: message.properties.message_id.clone(),
         fingerprint: Some(Fingerprint::of(message)),
         replay_id: (kind != Discarded).then(|| replay.to_owned()),
+        key: None,
+        error_type: None,
+        failed: None,
     }
 }
 
@@ -92,6 +95,29 @@ fn message_that_has_only_failed_needs_no_story() {
     let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
     add(&mut evidence, &failed("a", 0, "Timeout"), waiting(), true);
     assert_eq!(evidence.into_stories(DLQ), []);
+}
+
+#[test]
+fn audit_records_with_the_key_tell_the_story_without_any_copy() {
+    let mut message = failed("4711", 0, "Timeout");
+    message.properties.message_id = Some("m-1".to_owned());
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    for (kind, replay, error_type, seconds) in
+        [(Replayed, "r1", "Timeout", 0), (Discarded, "r2", "KeyError", 20)]
+    {
+        let recorded = RecordedMove {
+            key: Some("orderId=4711".to_owned()),
+            error_type: Some(error_type.to_owned()),
+            failed: Some(at(seconds)),
+            ..moved(&message, kind, replay, seconds + 10)
+        };
+        evidence.add_move(recorded, true);
+    }
+
+    let (story, lines) = only_story(evidence);
+
+    assert_eq!(lines, ["Failed: Timeout", "Replayed by ann", "Failed again: KeyError", "Discarded by ann"]);
+    assert_eq!((story.name().as_str(), story.state), ("orderId=4711 (m-1)", StoryState::Discarded));
 }
 
 #[test]

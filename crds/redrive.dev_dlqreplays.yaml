@@ -1007,7 +1007,7 @@ spec:
                           maxLength: 10
                           type: string
                         since:
-                          description: 'The first failure with this cause. In a survey of messages without a timestamp: when the cause was first seen.'
+                          description: 'In a plan: the first failure with this cause, before any retries. In status.deadLetters: when its first dead letter failed for good, or without a timestamp, when the operator first found it.'
                           format: date-time
                           maxLength: 64
                           type: string

@@ -5,8 +5,8 @@ use redrive_replay::cause::row::CauseRow;
 use redrive_replay::words::BrokerWords;
 
 use super::escape::clean;
-use super::replay::text::number;
 use super::table::table;
+use super::units;
 
 /// `redrive inspect --details` shows longer errors whole.
 const ERROR_COLUMNS: usize = 60;
@@ -46,5 +46,5 @@ pub(super) fn cause_cells(row: &CauseRow, now: Timestamp) -> [String; 5] {
         Some(_) => console::truncate_str(&error, ERROR_COLUMNS, "…").into_owned(),
         None => error,
     };
-    [clean(&row.id), number(row.count.cast_signed()), first_seen, last_seen, error]
+    [clean(&row.id), units::count(row.count as f64), first_seen, last_seen, error]
 }

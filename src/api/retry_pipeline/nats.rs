@@ -75,10 +75,13 @@ pub struct CollectorStatus {
 
 impl<'de> Deserialize<'de> for RetryPipelineSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut fields = serde_json::Map::deserialize(deserializer)?;
-        super::preset::limit_to_broker(&mut fields);
+        let fields = serde_json::Value::Object(serde_json::Map::deserialize(deserializer)?);
+        let has_allow_edit = !fields["replayPolicy"]["allowEdit"].is_null();
         // `remote = "Self"` derives an inherent function of this name.
-        let mut spec = Self::deserialize(serde_json::Value::Object(fields)).map_err(de::Error::custom)?;
+        let mut spec = Self::deserialize(fields).map_err(de::Error::custom)?;
+        if let Some(policy) = spec.replay_policy.as_mut().filter(|_| !spec.broker.has_topology()) {
+            super::preset::limit_edits(policy, has_allow_edit);
+        }
         if let Some(nats) = spec.broker.nats() {
             spec.source.queue.name = format!("{}.{}", nats.stream, nats.consumer);
         }

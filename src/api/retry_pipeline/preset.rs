@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::{Map, Value, json};
 
-use super::{ALL_HEADERS, Broker, DEFAULT_TARGETS, ReplayPolicy, RetryPipelineSpec, TargetKind};
+use super::{ALL_HEADERS, DEFAULT_TARGETS, ReplayPolicy, RetryPipelineSpec, TargetKind};
 
 /// A set of defaults for the other fields of a replay policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,16 +29,10 @@ fn add_on_call_defaults(fields: &mut Map<String, Value>) {
 }
 
 /// On a broker without a parking lot, the preset allows edits only if the policy names a queue for their originals.
-/// `spec` is as it was written.
-pub(super) fn limit_to_broker(spec: &mut Map<String, Value>) {
-    let broker = spec.get("broker").and_then(|broker| Broker::deserialize(broker).ok());
-    if broker.is_some_and(|broker| !broker.has_topology())
-        && let Some(Value::Object(policy)) = spec.get_mut("replayPolicy")
-    {
-        policy.retain(|_, value| !value.is_null());
-        if policy.contains_key("preset") && !policy.contains_key("originalsQueue") {
-            policy.entry("allowEdit").or_insert(json!(false));
-        }
+/// `is_written` tells whether the manifest sets `allowEdit` itself.
+pub(super) fn limit_edits(policy: &mut ReplayPolicy, is_written: bool) {
+    if policy.preset.is_some() && policy.originals_queue.is_none() && !is_written {
+        policy.allow_edit = false;
     }
 }
 

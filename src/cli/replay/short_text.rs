@@ -161,7 +161,19 @@ mod tests {
         let replay = finished_replay();
         let plan = brief.plan(&replay, replay.plan().unwrap(), Capabilities::RABBITMQ);
         let result = brief.result(&replay, replay.summary().unwrap(), Capabilities::RABBITMQ.words);
-        expect_test::expect![[r#""#]].assert_eq(&(plan + &result));
+        expect_test::expect![[r#"
+            Replay        fix
+            Selected      20 of 2,903
+            Reaches       orders.queue
+            Takes about   2s
+
+            CAUSE       MESSAGES  FIRST SEEN  LAST SEEN  ERROR
+            kcrcrnbcxg        20  51 min ago  2 min ago  KeyError: 'currency'\u{1b}
+
+              ! warning: KeyOrder
+            Completed: every selected message was moved
+        "#]]
+        .assert_eq(&(plan + &result));
     }
 
     #[test]

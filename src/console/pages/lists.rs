@@ -9,7 +9,7 @@ use super::activity::{RETRYING, first_seen, last_seen, new_mark};
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::charts::ChartPeriod;
 use super::notes::ShownNotes;
-use super::parts::{ago, counted, link_button, now, number, seconds};
+use super::parts::{MAX_ERROR, ago, counted, link_button, now, number, pattern, seconds};
 use super::search::QueueSearch;
 use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
@@ -19,13 +19,6 @@ use crate::console::scans::ScanProgress;
 const PAGE_SIZE: usize = 20;
 /// The maximum number of variants and body traits in the row of a cause.
 const MAX_SUBGROUPS: usize = 4;
-/// The longest error in a table, in characters.
-pub(super) const MAX_ERROR: usize = 200;
-
-/// A pattern whose variable parts are marked.
-pub(super) fn pattern(text: &str) -> Markup {
-    html! { @for (index, part) in text.split("<*>").enumerate() { @if index > 0 { var { "…" } } (part) } }
-}
 
 /// The URL of the page for the filter's causes.
 pub(super) fn cause_path(search: &QueueSearch, filter: &MessageFilter) -> String {

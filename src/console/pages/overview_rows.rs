@@ -15,9 +15,8 @@ use redrive_topology::routes::notes::list_names;
 
 use super::activity::{RETRYING, first_seen, last_seen, new_mark};
 use super::charts::depth_trend;
-use super::lists::{MAX_ERROR, pattern};
 use super::opened_queues::OpenedCauses;
-use super::parts::{badge, command, counted, number, plain_text, readiness};
+use super::parts::{MAX_ERROR, badge, command, counted, number, pattern, plain_text, readiness};
 use super::recovery;
 use crate::actions::leased_read::mark_count;
 use crate::actions::overview::{

@@ -9,6 +9,9 @@ use crate::api::conditions::{PipelineCondition, ReplayReason};
 use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 
+/// The longest error in a table, in characters.
+pub(super) const MAX_ERROR: usize = 200;
+
 pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
 
 /// The current time, in seconds since 1970.
@@ -150,6 +153,11 @@ pub(super) fn message_link(message: &ListedMessage, address: &str) -> Markup {
         a.row href=(address) { (message_name(message)) }
         @if let Some(id) = message.key.as_ref().and(message.id.as_ref()) { small { (id) } }
     }
+}
+
+/// A pattern whose variable parts are marked.
+pub(super) fn pattern(text: &str) -> Markup {
+    html! { @for (index, part) in text.split("<*>").enumerate() { @if index > 0 { var { "…" } } (part) } }
 }
 
 #[cfg(test)]

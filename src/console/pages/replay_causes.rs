@@ -9,8 +9,7 @@ use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
 
 use super::activity::{first_seen, last_seen};
-use super::lists::{MAX_ERROR, pattern};
-use super::parts::number;
+use super::parts::{MAX_ERROR, number, pattern};
 use crate::actions::cause_rows::planned_rows;
 use crate::actions::direct_replay::request_name;
 use crate::api::{DlqReplay, ReplayPlan};

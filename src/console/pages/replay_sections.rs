@@ -294,7 +294,7 @@ pub(super) async fn records(
             @if !records.is_empty() { table {
                 thead { tr { th { "Id or fingerprint" } th { "Outcome" } @if capabilities.has_exchanges { th.wide { (capitalized(words.key)) } } th.wide { "Time" } } }
                 tbody { @for record in &records { tr {
-                    td.id { (record.message_id.as_deref().or(record.fingerprint.as_deref()).unwrap_or("–")) }
+                    td.id { @if let Some(key) = &record.key { b { (key) } " " } (record.message_id.as_deref().or(record.fingerprint.as_deref()).unwrap_or("–")) }
                     td { (split_words(&format!("{:?}", record.outcome))) @if let Some(edit) = &record.edit { (edit_record(edit)) } }
                     @if capabilities.has_exchanges { td.wide.id { (record.origin.routing_key) } } td.wide { (record.time) }
                 } } }

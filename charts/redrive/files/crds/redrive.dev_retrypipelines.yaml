@@ -816,7 +816,7 @@ spec:
                     - Required
                     type: string
                   auditHeaders:
-                    description: Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show the error type, the dead-letter reason, and the original exchange and routing key. Headers with an error message or a stack trace are shown only by `redrive inspect` and `redrive export`.
+                    description: Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show the error type, the dead-letter reason, and the original exchange and routing key. Headers with an error message or a stack trace are shown only by `redrive inspect` and `redrive export`. List the header or the pointer of messageKey, such as /orderId, to find replayed messages by their key.
                     items:
                       maxLength: 127
                       minLength: 1
@@ -855,7 +855,7 @@ spec:
                     - message: 'names that start with amq. or redrive. are reserved: choose another name'
                       rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
                   preset:
-                    description: 'OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking lot for the originals of edits. On Kafka and SQS, edits need originalsQueue. On NATS, set allowEdit to false. Another user must approve each edit and discard. Fields that you set override it. Default: none.'
+                    description: 'OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking lot for the originals of edits. On Kafka and SQS it allows edits only with originalsQueue, and on NATS never. Another user must approve each edit and discard. Fields that you set override it. Default: none.'
                     enum:
                     - OnCall
                     type: string
@@ -1373,7 +1373,7 @@ spec:
             - message: 'on Kafka, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others'
               rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Queue","Discard"])'
             - message: 'edits need a topic for the original records, and Kafka has no parking lot: name an existing topic in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
-              rule: '!has(self.broker.kafka) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))'
+              rule: '!has(self.broker.kafka) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)'
             - message: 'deadLetter.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
               rule: '!has(self.source.queue) || (!has(self.broker.kafka) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^[A-Za-z0-9._-]{1,249}$'') && !(has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).startsWith(''__''))'
             - message: 'source.queue.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
@@ -1463,10 +1463,10 @@ spec:
             - message: 'on SQS, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others'
               rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Queue","Discard"])'
             - message: 'edits need a queue for the original messages, and SQS has no parking lot: name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
-              rule: '!has(self.broker.sqs) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))'
+              rule: '!has(self.broker.sqs) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)'
             - message: 'a pipeline never uses the operator''s rights on AWS: set exactly one of broker.sqs.roleArn and broker.sqs.secretRef'
               rule: '!has(self.broker.sqs) || has(self.broker.sqs.roleArn) != has(self.broker.sqs.secretRef)'
-            - message: 'SQS has no surveys, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect'
+            - message: 'SQS has no periodic scans, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect'
               rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.survey) && self.deadLetter.survey)'
             - message: 'SQS has no recovery, because each read hides messages, counts as a receive and can clear your alarms: leave out recovery, and run redrive replay'
               rule: '!has(self.broker.sqs) || !has(self.recovery)'
@@ -1549,7 +1549,7 @@ spec:
             - message: 'on NATS, replayPolicy.allowedTargets can list only WorkQueue and Discard: remove the others'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Discard"])'
             - message: 'a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and edit with redrive replay --broker'
-              rule: '!has(self.broker.nats) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))'
+              rule: '!has(self.broker.nats) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)'
             - message: 'NATS has no recovery, because a consumer''s counters don''t tell handled messages from terminated ones, so nothing proves that an outage has ended: leave out recovery, and run redrive replay'
               rule: '!has(self.broker.nats) || !has(self.recovery)'
             - message: 'on NATS, each dead-letter queue belongs to one consumer: leave out frameworkHeaders.workQueue'
@@ -1780,7 +1780,7 @@ spec:
                           maxLength: 10
                           type: string
                         since:
-                          description: 'The first failure with this cause. In a survey of messages without a timestamp: when the cause was first seen.'
+                          description: 'In a plan: the first failure with this cause, before any retries. In status.deadLetters: when its first dead letter failed for good, or without a timestamp, when the operator first found it.'
                           format: date-time
                           maxLength: 64
                           type: string

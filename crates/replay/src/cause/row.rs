@@ -3,8 +3,8 @@
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::Cause;
 use super::activity::describe_age;
-use super::{Cause, CauseSummary};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct CauseRow {
@@ -66,11 +66,6 @@ impl CauseRow {
             Cause::Unreported { .. } => None,
         };
         Self { id: id.to_owned(), summary: cause.summary_with_properties(), text, count, period }
-    }
-
-    pub(super) fn of_summary(summary: &CauseSummary, has_failure_times: bool) -> Self {
-        let period = SeenPeriod::new(summary.times, has_failure_times);
-        Self::new(&summary.id, &summary.cause, summary.count, period)
     }
 
     /// The type and the text, as far as they are known.

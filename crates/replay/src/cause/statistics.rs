@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use serde::Serialize;
 
-use super::row::CauseRow;
+use super::row::{CauseRow, SeenPeriod};
 use super::{Cause, CauseVariant, SimilarCauses, group_similar};
 use crate::cause::sketch::ValueSketch;
 use crate::dead_letter::failure::{FailureContext, publish_time};
@@ -288,7 +288,11 @@ impl CauseStatistics {
     #[doc(hidden)]
     pub fn rows(&self, most: usize) -> Vec<CauseRow> {
         let summaries = self.largest(most, &[]).0;
-        summaries.iter().map(|one| CauseRow::of_summary(one, self.has_failure_times(&one.id))).collect()
+        let to_row = |one: &CauseSummary| {
+            let period = SeenPeriod::new(one.times, self.has_failure_times(&one.id));
+            CauseRow::new(&one.id, &one.cause, one.count, period)
+        };
+        summaries.iter().map(to_row).collect()
     }
 
     /// The largest variants of a cause; empty unless it has several.

@@ -125,8 +125,10 @@ impl KafkaClient {
         spec: OffsetSpec,
         options: ListOffsetsOptions,
     ) -> Result<BTreeMap<i32, ListedOffset>, BrokerError> {
-        let specs: Vec<_> =
-            partitions.into_iter().map(|partition| (TopicPartition::new(&topic.name, partition), spec)).collect();
+        let specs: Vec<_> = partitions
+            .into_iter()
+            .map(|partition| (TopicPartition::new(&topic.name, partition), spec))
+            .collect();
         self.call(KafkaCall::Topic(Operation::Describe, &topic.name), |kafka| async move {
             let results = admin(&kafka).list_offsets(specs, options).await?;
             results.into_iter().map(|(key, listed)| Ok((key.partition, listed?))).collect()

@@ -4,7 +4,7 @@ use crate::capabilities::Capabilities;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header;
-use crate::kafka::record::Record;
+use crate::kafka::record::{Record, RecordHeader};
 use crate::message::{HeaderValue, Message};
 
 const DLQ: &str = "dead";
@@ -31,8 +31,9 @@ fn failed(body: &str, seconds: u64, error: &str) -> Message {
 
 fn record(offset: i64, seconds: u64) -> Message {
     let timestamp = at(seconds).as_millisecond();
-    let record = Record { offset, timestamp, value: Some(b"order".to_vec()), ..Record::default() };
-    with(record.into_message(DLQ, "id"), &[("x-error-type", "Timeout")])
+    let headers = vec![RecordHeader { name: "x-error-type".to_owned(), value: Some(b"Timeout".to_vec()) }];
+    Record { offset, timestamp, headers, value: Some(b"order".to_vec()), ..Record::default() }
+        .into_message(DLQ, "id")
 }
 
 /// The replay id is the name of the replay.

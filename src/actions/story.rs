@@ -70,8 +70,8 @@ pub(crate) struct StoryReport {
 
 #[derive(Debug)]
 pub(crate) enum UndoExport {
-    /// A complete export of this one message.
-    Line(Vec<u8>),
+    /// A complete export for each identical message.
+    Lines(Vec<u8>),
     TooLarge,
 }
 

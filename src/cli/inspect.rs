@@ -224,7 +224,8 @@ fn print_report(
     let (text, ending) = match arguments.require_match(&report, &places) {
         Ok(()) => {
             let commands = arguments.to_commands(chosen, &report);
-            (describe(&mut report, &commands, is_short) + &stories + "\n" + &places, Ending::Good)
+            let gap = if places.is_empty() { "" } else { "\n" };
+            (describe(&mut report, &commands, is_short) + &stories + gap + &places, Ending::Good)
         }
         Err(error) if !history.as_ref().is_some_and(ShownHistory::has_stories) => return Err(error.into()),
         Err(_) => {

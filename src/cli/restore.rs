@@ -72,7 +72,7 @@ pub(super) struct RestoreArguments {
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     skip_lines: Vec<u64>,
 
-    /// Restore only the first message with this fingerprint.
+    /// Restore only the messages with this fingerprint.
     #[arg(long, value_name = "FINGERPRINT", conflicts_with_all = ["from_line", "skip_lines"])]
     fingerprint: Option<Fingerprint>,
 

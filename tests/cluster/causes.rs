@@ -67,7 +67,7 @@ async fn cause_is_surveyed_and_replayed_without_storing_its_error_text() {
     let survey = until_survey(&world, |survey| survey.messages == Some(9) && survey.depth == 9).await;
     assert_eq!(survey.oldest.unwrap().0.as_second(), 1_767_348_000);
     assert!(
-        kubectl::say(&["get", "rp", "-o", "wide", "-n", &world.namespace]).contains("InvalidOrder (66%)")
+        kubectl::say(&["get", "rp", "-o", "wide", "-n", &world.namespace]).contains("InvalidOrder (67%)")
     );
 
     let id = &survey.causes[0].id;

@@ -150,8 +150,12 @@ async fn paused_retries_show_on_the_overview_and_on_the_pipelines_page() {
 async fn console_without_a_cluster_replays_discards_and_loses_nothing_on_sigint() {
     let mut world = World::with_dead_letters("console-direct", json!({}), 1).await;
     world.stop().await;
-    for queue in ["mail", "bills", "dead"] {
-        world.broker.put(&["queues", &world.vhost, queue], json!({"durable": true})).await;
+    let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"});
+    for (queue, arguments) in [("dead", &json!({})), ("mail", &route), ("bills", &route)] {
+        world
+            .broker
+            .put(&["queues", &world.vhost, queue], json!({"durable": true, "arguments": arguments}))
+            .await;
     }
     let wire = Wire::open(&world).await;
     for (kind, queue, count) in

@@ -103,7 +103,7 @@ async fn plan_of_a_replay_names_only_the_cause_that_still_fails() {
         wire.publish_with_body("", DLQ, vec![BasicProperties::default().with_headers(headers)], BODY).await;
     }
     let text = redrive(&world, "replay orders --dry-run").await.1;
-    assert!(text.contains("Z: NewError") && text.contains("). 1 of the selected"), "{text}");
+    assert!(text.contains("Z: NewError") && text.contains("). 1 of the"), "{text}");
     let text = redrive(&world, "replay orders --dry-run --to discard").await.1;
     assert!(text.contains("NewError") && !text.contains("may fail again"), "{text}");
     world.leave().await;

@@ -115,10 +115,10 @@ async fn replay_on_a_terminal_is_kept_only_if_confirmed_and_is_found_by_its_pipe
     let replay = "replay cards -j fixed-in-4.2.1 --without-consumers --limit 2";
     for (words, answer, wanted_code, wanted, resources) in [
         ("cancel cards", "", 1, "the pipeline cards has no replay", 0),
-        ("replay cards --dry-run", "", 0, "replay 5 messages", 0),
+        ("replay cards --dry-run", "", 0, "Selected 5 of 5", 0),
         (&format!("{replay} --rate 5000"), "", 6, "InvalidSpec", 0),
         (replay, "n\n", 1, "Replay 2 messages? [y/N]", 0),
-        (replay, "y\n", 0, "Moved 2", 1),
+        (replay, "y\n", 0, "moved up to the limit of 2", 1),
         ("cancel cards", "", 1, "all replays of the pipeline cards have ended", 1),
         (&format!("{replay} --suspend --name held"), "", 0, "created", 2),
         ("cancel cards", "", 0, "dlqreplay/held cancelled", 2),

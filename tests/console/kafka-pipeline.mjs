@@ -13,7 +13,7 @@ async function readRecord(page) {
   await see(page, /records read/);
   await see(page, "the bank is silent");
   const list = await page.content();
-  const record = await page.request.get(new URL(await link(page, "0:0").getAttribute("href"), page.url()).href);
+  const record = await page.request.get(new URL(await page.locator("#messages tbody tr", { hasText: "0:0" }).getByRole("link").first().getAttribute("href"), page.url()).href);
   assert.ok(record.ok());
   return list + (await record.text());
 }

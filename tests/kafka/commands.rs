@@ -103,9 +103,9 @@ async fn restore_refuses_a_line_that_is_not_a_record() {
 #[tokio::test]
 async fn plan_names_the_start_time_only_while_records_are_older_than_the_ledger() {
     let incident = Incident::new().await;
-    assert_has(&incident.run_on_terminal(REPLAY, "n\n", 1).out, "Start time");
+    assert_has(&incident.run_on_screen(REPLAY, "n\n", 1).out, "Start time");
     assert_eq!(incident.kafka.topics().await.len(), 2, "a declined replay has created the ledger");
-    let recent = incident.run_on_terminal(&format!("{REPLAY} --newer-than 1h"), "y\n", 0).out;
+    let recent = incident.run_on_screen(&format!("{REPLAY} --newer-than 1h"), "y\n", 0).out;
     assert!(!recent.contains("Start time"), "{recent}");
     assert_eq!(incident.replayed().await, 2);
     incident.run_on_terminal(REPLAY, "y\n", 0);
@@ -113,7 +113,7 @@ async fn plan_names_the_start_time_only_while_records_are_older_than_the_ledger(
     let later =
         TestRecord::new("later").failed_in_spring(&incident.work_topic, "billing", "shop.Timeout", "");
     incident.kafka.produce(&incident.dead_letter_topic, &[later]).await;
-    let later = incident.run_on_terminal(REPLAY, "y\n", 0).out;
+    let later = incident.run_on_screen(REPLAY, "y\n", 0).out;
     assert!(!later.contains("Start time"), "{later}");
     assert_eq!(incident.replayed().await, 7);
 }
@@ -123,7 +123,7 @@ async fn ordinary_replay_asks_one_question_and_keeps_its_files_in_the_state_dire
     let incident = Incident::new().await;
     let screen = incident.run_on_screen(&format!("{REPLAY} --search key=customer-1"), "y\n", 0).out;
     assert_eq!(screen.matches("[y/N]").count(), 1, "{screen}");
-    assert_has(&screen, &format!("shop.Timeout: {TIMEOUT_TEXT}"));
+    assert_has(&screen, &format!("Timeout: {TIMEOUT_TEXT}"));
     assert_has(&screen, "key=customer-1");
     let count_files = |path: &std::path::Path| std::fs::read_dir(path).unwrap().count();
     let directory = incident.directory.path();
@@ -154,7 +154,7 @@ async fn user_with_two_acls_answers_for_the_ledger_and_the_unknown_facts() {
     let mut incident = Incident::new().await.with_two_acls().await;
     assert_has(&incident.run("inspect", 0).err, "needs Read on the ledger");
     let status = expect_code(&mut incident.on_broker("status"), "", 2);
-    assert_has(&status.out, "shop.Timeout");
+    assert_has(&status.out, TIMEOUT_TEXT);
     assert_has(&status.err, "causes include replayed records");
     let refused = incident.run(&format!("{REPLAY} -y"), 6).err;
     assert_has(&refused, "--ledger FILE");

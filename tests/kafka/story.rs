@@ -1,6 +1,6 @@
 //! The stories of records that were replayed or discarded, and the undo of a discard.
 
-use redrive_testkit::command::feed;
+use redrive_testkit::command::{feed, keep_files_in, redrive};
 use redrive_testkit::printed::Printed;
 
 use crate::orders::Orders;
@@ -24,7 +24,7 @@ async fn search_finds_a_discarded_record_and_its_undo_adds_no_copy_to_a_compacte
 
     let undo = Vec::from_iter(story["undoCommand"].as_str().unwrap().split(' ').skip(1));
     for result in ["1 reopened in the ledger", "1 already among the dead letters"] {
-        Printed::of(&mut crate::command::redrive(&undo)).succeeds().has(result);
+        Printed::of(&mut redrive(&undo)).succeeds().has(result);
         assert_eq!((orders.count(&[]), orders.bodies(&orders.dlt).await.len()), (1, 2));
     }
     orders.run("inspect", &["--message-id=0:0"]).succeeds().has("Restored by");
@@ -78,8 +78,8 @@ async fn console_tells_the_story_and_its_button_reopens_only_that_record() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["<b>", "other"]).await;
     orders.run("replay", &["--yes", "--no-archive", "--to=discard"]).succeeds();
-    let mut command = orders.command("console");
-    command.arg("--allow-writes");
+    let mut command = redrive(&["console", "--allow-writes", "--broker", &orders.kafka.uri()]);
+    keep_files_in(&mut command, &orders.directory);
     let console = Console::spawn(command).await;
 
     let page = console.page_with(&format!("/queues/-/{}?id=0:0", orders.dlt), "Undo the discard").await;

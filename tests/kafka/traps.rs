@@ -81,7 +81,7 @@ async fn compacted_target_is_refused_and_any_other_gets_a_warning_about_order() 
     assert!(orders.replayed().await.is_empty());
 
     orders.kafka.set_config(&orders.topic, "cleanup.policy", "delete").await;
-    orders.replay(&[]).succeeds().has("after newer records with the same key");
+    orders.replay(&[]).succeeds().has("can overwrite newer data with their key");
 }
 
 #[tokio::test]

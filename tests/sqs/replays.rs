@@ -111,7 +111,7 @@ async fn user_names_a_queue_by_its_arn_and_learns_what_a_time_means() {
 
     let period = "--failed-before=2100-01-01T00:00:00Z";
     orders.replay(&[period]).fails().has("records no time of failure");
-    orders.run("export", &[period]).has("properties.timestamp < SECONDS_SINCE_1970");
+    orders.run("export", &[period]).has("properties.timestamp < 4102444800");
     let by_sending = orders.run("export", &["--expression=properties.timestamp < 4102444800"]).succeeds();
     assert_eq!(by_sending.out.lines().count(), 1);
     orders

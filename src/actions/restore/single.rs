@@ -1,4 +1,4 @@
-//! Takes one message out of an export.
+//! Takes the messages with one fingerprint out of an export.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ struct FingerprintOfLine {
 }
 
 impl ExportFile {
-    /// A file with only the first line that has this fingerprint and is not `skipped`. The line keeps its number.
+    /// A file with only the lines that have this fingerprint and are not `skipped`. They keep their numbers.
     pub(crate) fn select(
         mut self,
         wanted: Fingerprint,
@@ -22,14 +22,21 @@ impl ExportFile {
     ) -> Result<Self, RestoreError> {
         self.seek_line(1)?;
         let letters = wanted.to_string();
+        let mut selected = Vec::new();
+        let mut last_line = 1;
         while let Some(line) = self.next_line()? {
             let is_wanted =
                 serde_json::from_slice(&line).is_ok_and(|one: FingerprintOfLine| one.fingerprint == letters);
             if is_wanted && !skipped.contains(&self.line) {
-                return Ok(Self::from_bytes([vec![b'\n'; self.line as usize - 1], line].concat()));
+                selected.extend(std::iter::repeat_n(b'\n', (self.line - last_line) as usize));
+                selected.extend(line);
+                last_line = self.line;
             }
         }
-        Err(RestoreError::NoSuchFingerprint(wanted))
+        if selected.is_empty() {
+            return Err(RestoreError::NoSuchFingerprint(wanted));
+        }
+        Ok(Self::from_bytes(selected))
     }
 }
 
@@ -38,15 +45,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn first_unskipped_line_of_a_fingerprint_is_selected_with_its_number() {
+    fn unskipped_lines_of_a_fingerprint_are_selected_with_their_numbers() {
         let lines = [1, 2, 2, 2].map(|number| format!(r#"{{"fingerprint":"{}"}}"#, Fingerprint(number)));
         let select =
             |number| ExportFile::from_bytes(lines.join("\n")).select(Fingerprint(number), &[1, 2].into());
 
         let mut selected = select(2).unwrap();
 
-        assert_eq!(selected.next_line().unwrap().unwrap(), lines[2].as_bytes());
-        assert_eq!((selected.line, selected.next_line().unwrap()), (3, None));
+        for number in [3, 4] {
+            assert_eq!(selected.next_line().unwrap().unwrap(), lines[2].as_bytes());
+            assert_eq!(selected.line, number);
+        }
+        assert_eq!(selected.next_line().unwrap(), None);
         assert!(matches!(select(1), Err(RestoreError::NoSuchFingerprint(_))));
     }
 }

@@ -30,6 +30,7 @@ pub(super) struct StoryCollector {
     pub(super) report: StoryReport,
     gaps: SearchGaps,
     export_bytes: usize,
+    export_places: HashMap<Fingerprint, CopyPlace>,
     /// Whether a search for the key has met audit records from before the pipeline listed it.
     has_keyless_records: bool,
 }
@@ -65,6 +66,7 @@ impl StoryCollector {
             report: StoryReport::default(),
             gaps: SearchGaps::default(),
             export_bytes: 0,
+            export_places: HashMap::new(),
             has_keyless_records: false,
         }
     }
@@ -83,7 +85,7 @@ impl StoryCollector {
         let is_match = self.matches_message(queue, &message, place);
         add_copy(&mut self.evidence, queue, &message, fingerprint, place, is_match);
         if is_match && !matches!(place, CopyPlace::Queue(_)) && self.report.exports.len() < MAX_EXPORTS {
-            self.add_export(queue, message, fingerprint);
+            self.add_export(queue, message, fingerprint, place);
         }
     }
 
@@ -100,9 +102,16 @@ impl StoryCollector {
                 .is_none_or(|search| queue.search(search, message).map_err(|gaps| self.gaps += gaps).is_ok())
     }
 
-    fn add_export(&mut self, queue: &ReadableQueue, message: Message, fingerprint: Fingerprint) {
+    /// The export of a fingerprint has all identical messages of the first place that has one.
+    fn add_export(
+        &mut self,
+        queue: &ReadableQueue,
+        message: Message,
+        fingerprint: Fingerprint,
+        place: &CopyPlace,
+    ) {
         let context = queue.failure_context();
-        if self.report.exports.contains_key(&fingerprint)
+        if self.export_places.get(&fingerprint).is_some_and(|first| first != place)
             || !queue.allows_bodies
             || context.has_unknown_queue(&message)
         {
@@ -122,7 +131,13 @@ impl StoryCollector {
         let line = is_small.then(|| serde_json::to_vec(&exported).ok()).flatten();
         let line = line.filter(|line| self.export_bytes + line.len() <= MAX_EXPORT_BYTES);
         self.export_bytes += line.as_ref().map_or(0, Vec::len);
-        self.report.exports.insert(fingerprint, line.map_or(UndoExport::TooLarge, UndoExport::Line));
+        let export = match (self.report.exports.remove(&fingerprint), line) {
+            (None, Some(line)) => UndoExport::Lines(line),
+            (Some(UndoExport::Lines(earlier)), Some(line)) => UndoExport::Lines([earlier, line].join(&b'\n')),
+            _ => UndoExport::TooLarge,
+        };
+        self.export_places.insert(fingerprint, place.clone());
+        self.report.exports.insert(fingerprint, export);
     }
 
     pub(super) fn add_record(&mut self, queue: &ReadableQueue, record: &AuditRecord) {

@@ -165,6 +165,7 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
     for need in needs {
         if let PolicyNeed::Key(pointer) = need
             && spec.message_key.is_none()
+            && !names_default_key(spec, pointer)
         {
             patch["messageKey"]["body"] = json!(pointer);
         }
@@ -183,6 +184,11 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
         patch["deadLetter"]["parkingLot"] = json!(true);
     }
     patch
+}
+
+fn names_default_key(spec: &RetryPipelineSpec, pointer: &str) -> bool {
+    let default = KeyLocation::or_default(None, spec.broker.capabilities());
+    default.is_some_and(|key| pointer.eq_ignore_ascii_case(&format!("/{}", key.name())))
 }
 
 /// The new value of `visibleHeaders`, or `None` if the needed headers are shown.

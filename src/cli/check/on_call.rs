@@ -63,7 +63,7 @@ impl OnCallReport {
             out,
             "On-call can't: ",
             &format!(
-                "{jobs}. This patch allows them. Another user then approves each {}:",
+                "{jobs}. This patch allows that. Another user then approves each {}:",
                 self.approved_jobs
             ),
         );

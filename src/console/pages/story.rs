@@ -94,7 +94,7 @@ impl StorySection {
         };
         let refusal = match report.exports.get(&source.fingerprint) {
             _ if self.is_read_only => Some(READ_ONLY),
-            Some(UndoExport::Line(_)) => None,
+            Some(UndoExport::Lines(_)) => None,
             Some(UndoExport::TooLarge) => Some("It is too large for the console: use redrive inspect."),
             None => Some("This needs its last copy to match the search, with a visible body and headers."),
         };
@@ -129,12 +129,12 @@ pub(in crate::console) async fn undo(
     let queue = writable_queue(&console, scope, name, &filter.cleared()).await?;
     let read = console.stories.find(&queue.source, &filter);
     let report = read.as_ref().and_then(|read| read.result()?.report.as_ref().ok());
-    let Some(UndoExport::Line(line)) = report.and_then(|report| report.exports.get(&fingerprint)) else {
+    let Some(UndoExport::Lines(lines)) = report.and_then(|report| report.exports.get(&fingerprint)) else {
         let why = "the console no longer has this copy: go back, and search again";
         return Err(ActionError::Conflict(why.to_owned()).into());
     };
     let requester = console.team().map(|_| TeamUser::current()).transpose()?;
-    let file = Bytes::copy_from_slice(line);
+    let file = Bytes::copy_from_slice(lines);
     let check = ConsoleRestore::check(queue.source.clone(), file, requester, &console.scans.stop);
     let restore =
         Box::pin(check).await.map_err(|error| PageError::invalid(capitalized(&error.describe())))?;

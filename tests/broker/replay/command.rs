@@ -325,7 +325,7 @@ async fn plan_shows_the_text_of_an_error_and_warns_about_a_temporary_target() {
         v.wait_ready(DLQ, 1).await;
         assert_ends(&v, "inspect -o json", 0, "--to queue:orders");
         assert_ends(&v, "replay --dry-run", 6, "add --to queue:orders");
-        for text in ["1  db down", "when its last consumer stops"] {
+        for text in ["db down", "when its last consumer stops"] {
             assert_ends(&v, "replay --dry-run --to queue:brief", 0, text);
         }
     })

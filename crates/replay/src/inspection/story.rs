@@ -1,11 +1,12 @@
 //! What has happened to a message: its failures, and who has replayed, edited, set aside or discarded it.
 //!
 //! No single place has that. [`StoryEvidence`] collects the copies of a message and its audit records, and joins those
-//! that share a fingerprint, a replay id, a message id or their content. A story has only what its evidence shows.
+//! about the same message. A story has only what its evidence shows.
 
 mod copy;
 mod events;
 mod evidence;
+mod grouping;
 mod records;
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,8 @@ pub struct MessageStory {
     pub key: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
+    /// The number of identical messages with this story, which no evidence tells apart.
+    pub count: usize,
     /// The last state for which there is evidence.
     pub state: StoryState,
     /// The queues in which it waits.
@@ -78,6 +81,8 @@ pub enum StoryEventKind {
     /// Replayed or discarded.
     Removed,
     Restored,
+    /// It waits in a queue after its last move, and nothing records why.
+    Reappeared,
 }
 
 /// Who has moved a message, as far as that is known.
@@ -104,13 +109,14 @@ pub struct UndoSource {
 }
 
 impl MessageStory {
-    /// The key and the id.
+    /// The key, the id, and the count of identical messages.
     pub fn name(&self) -> String {
-        match (&self.key, &self.id) {
+        let name = match (&self.key, &self.id) {
             (Some(key), Some(id)) => format!("{key} ({id})"),
             (Some(name), None) | (None, Some(name)) => name.clone(),
             (None, None) => "A match without an id".to_owned(),
-        }
+        };
+        if self.count > 1 { format!("{name} (×{})", self.count) } else { name }
     }
 
     /// Follows its name.
@@ -147,6 +153,7 @@ impl StoryEvent {
             StoryEventKind::Discarded => "Discarded",
             StoryEventKind::Removed => "Replayed or discarded: no audit record was found",
             StoryEventKind::Restored => "Restored",
+            StoryEventKind::Reappeared => "Restored, or an identical message has stayed",
         }
         .to_owned();
         text.extend(self.actor.requested_by.iter().map(|user| format!(" by {user}")));

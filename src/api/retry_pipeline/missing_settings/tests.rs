@@ -97,6 +97,13 @@ fn search_for_a_field_adds_a_key_but_replaces_none(#[case] text: &str, #[case] p
     assert_eq!(patch(json!({"messageKey": {"header": "id"}})), None);
 }
 
+#[test]
+fn search_for_the_key_of_a_record_needs_no_message_key() {
+    let needs = Vec::from_iter(PolicyNeed::key_for(&TextSearch::new("key=order-1").unwrap()));
+    let spec = json!({"broker": {"secretRef": null, "kafka": {"secretRef": {"name": "kafka"}}}});
+    assert!(pipeline(&spec, &json!({})).missing_settings(&needs).is_none());
+}
+
 #[rstest]
 #[case("True", format!("all match, but {UNREADABLE_WARNING}: the remedy"))]
 #[case("False", "the remedy".to_owned())]

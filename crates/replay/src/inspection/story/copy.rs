@@ -47,6 +47,8 @@ pub(super) struct StoryLink(u64);
 /// It has no text from the body, so an index may keep it for any user. Times are in milliseconds since 1970.
 #[derive(Clone, Debug, Default)]
 pub struct CopyHistory {
+    /// Whether a replay or a restore has written it.
+    pub(super) was_moved: bool,
     /// Stays the same in all unedited copies.
     pub(super) content: Option<StoryLink>,
     pub(super) replay_id: Option<StoryLink>,
@@ -100,6 +102,7 @@ impl CopyHistory {
         let first_failure = first_failure_millis(message);
         let id = properties.message_id.as_ref().filter(|_| BrokerView::of(properties).id_survives_replay());
         Self {
+            was_moved: Self::exists(message),
             content: Some(StoryLink::of((&message.body, record_key(properties), id, first_failure))),
             replay_id: text(header::ID).map(StoryLink::of_replay_id),
             replays: replays(message),
@@ -148,10 +151,14 @@ impl MessageCopy {
         }
     }
 
+    /// The links that prove other evidence to be about this message.
+    pub(super) fn proofs(&self) -> impl Iterator<Item = StoryLink> + use<> {
+        [Some(StoryLink::of_fingerprint(self.fingerprint)), self.history.replay_id].into_iter().flatten()
+    }
+
     /// Its links without the message id, which a publisher may use for several messages.
     pub(super) fn exact_links(&self) -> impl Iterator<Item = StoryLink> + use<> {
-        let CopyHistory { content, replay_id, .. } = self.history;
-        [Some(StoryLink::of_fingerprint(self.fingerprint)), content, replay_id].into_iter().flatten()
+        self.proofs().chain(self.history.content)
     }
 }
 

@@ -57,7 +57,8 @@ impl OrderedEvent {
             StoryEventKind::Failed
             | StoryEventKind::FailedAgain
             | StoryEventKind::ReplayedEarlier
-            | StoryEventKind::Restored => None,
+            | StoryEventKind::Restored
+            | StoryEventKind::Reappeared => None,
         }
     }
 }
@@ -81,6 +82,11 @@ impl MessageEvidence<'_> {
         if has_only_failed && queues.iter().all(|name| name == searched_queue) {
             return None;
         }
+        let has_left =
+            |event: &OrderedEvent| event.state_after().is_some_and(|state| state != StoryState::SetAside);
+        if !queues.is_empty() && events.last().is_some_and(has_left) {
+            events.push(OrderedEvent::undated(StoryEventKind::Reappeared, u64::MAX));
+        }
         let last_move = events.iter().rfind(|event| event.state_after().is_some());
         let state = match queues.is_empty() {
             true => last_move.and_then(OrderedEvent::state_after).unwrap_or(StoryState::Removed),
@@ -90,11 +96,23 @@ impl MessageEvidence<'_> {
         Some(MessageStory {
             key: self.find_key(),
             id: self.find_id(),
+            count: self.count_identical(),
             state,
             queues: Vec::from_iter(queues),
             undo: last_move.filter(|_| may_be_discarded).and_then(|last| self.find_undo(last)),
             events: events.into_iter().map(|ordered| ordered.event).collect(),
         })
+    }
+
+    /// The most copies with one fingerprint in one place.
+    fn count_identical(&self) -> usize {
+        let count = |copy: &&MessageCopy| {
+            self.copies
+                .iter()
+                .filter(|other| other.place == copy.place && other.fingerprint == copy.fingerprint)
+                .count()
+        };
+        self.copies.iter().map(count).max().unwrap_or(1)
     }
 
     fn find_key(&self) -> Option<String> {

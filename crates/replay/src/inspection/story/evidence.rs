@@ -6,6 +6,7 @@ use jiff::Timestamp;
 
 use super::copy::{CopyPlace, MessageCopy, StoryLink};
 use super::events::MessageEvidence;
+use super::grouping::{EvidenceGroup, join_groups};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEventKind};
 use crate::capabilities::Capabilities;
@@ -17,15 +18,22 @@ pub const MAX_MATCHES: usize = 100;
 const MAX_EVIDENCE: usize = 1_000;
 const MAX_CANDIDATES: usize = 20_000;
 
+#[derive(Debug)]
+struct Found<T> {
+    evidence: T,
+    /// Otherwise it is only linked to a match.
+    is_match: bool,
+}
+
 /// Add all copies first, and then the audit records, the oldest first.
 #[derive(Debug)]
 pub struct StoryEvidence {
     /// Whether all copies of a message have the same id. Elsewhere an id is a position.
     has_lasting_ids: bool,
-    copies: Vec<MessageCopy>,
+    copies: Vec<Found<MessageCopy>>,
     /// Replayed or restored copies that don't match. An edit or a new id can be the reason.
     candidates: Vec<MessageCopy>,
-    moves: Vec<RecordedMove>,
+    moves: Vec<Found<RecordedMove>>,
     links: HashSet<StoryLink>,
     /// Whether a candidate may have one of `links`.
     has_new_links: bool,
@@ -66,7 +74,7 @@ impl StoryEvidence {
     /// `read` is called only if there is room for the copy. A copy without a match is of use only with a history.
     pub fn add_copy(&mut self, is_match: bool, has_history: bool, read: impl FnOnce() -> MessageCopy) {
         if is_match && self.take_match() {
-            self.keep_copy(read());
+            self.keep_copy(read(), true);
         } else if has_history && self.candidates.len() < MAX_CANDIDATES {
             self.candidates.push(read());
             self.has_new_links = true;
@@ -80,7 +88,7 @@ impl StoryEvidence {
         let links = self.links_of_move(&recorded);
         let is_linked = links.iter().any(|link| self.links.contains(link));
         // A worker that was killed can record a move twice.
-        let is_repeated = |known: &RecordedMove| {
+        let is_repeated = |Found { evidence: known, .. }: &Found<RecordedMove>| {
             known.actor.replay == recorded.actor.replay
                 && known.fingerprint == recorded.fingerprint
                 && known.message_id == recorded.message_id
@@ -91,7 +99,7 @@ impl StoryEvidence {
         if (is_linked || is_match && self.take_match()) && self.has_room() {
             self.links.extend(links);
             self.has_new_links = true;
-            self.moves.push(recorded);
+            self.moves.push(Found { evidence: recorded, is_match });
         }
     }
 
@@ -123,7 +131,8 @@ impl StoryEvidence {
     }
 
     fn logged_copies(&self) -> impl Iterator<Item = &MessageCopy> {
-        self.copies.iter().filter(|copy| matches!(copy.place, CopyPlace::Queue(_) | CopyPlace::Settled))
+        let copies = self.copies.iter().map(|found| &found.evidence);
+        copies.filter(|copy| matches!(copy.place, CopyPlace::Queue(_) | CopyPlace::Settled))
     }
 
     fn take_match(&mut self) -> bool {
@@ -138,11 +147,11 @@ impl StoryEvidence {
         has_room
     }
 
-    fn keep_copy(&mut self, copy: MessageCopy) {
+    fn keep_copy(&mut self, copy: MessageCopy, is_match: bool) {
         if self.has_room() {
             self.links.extend(self.links_of_copy(&copy));
             self.has_new_links = true;
-            self.copies.push(copy);
+            self.copies.push(Found { evidence: copy, is_match });
         }
     }
 
@@ -151,7 +160,7 @@ impl StoryEvidence {
             let is_linked =
                 |copy: &mut MessageCopy| copy.exact_links().any(|link| self.links.contains(&link));
             for copy in Vec::from_iter(self.candidates.extract_if(.., is_linked)) {
-                self.keep_copy(copy);
+                self.keep_copy(copy, false);
             }
         }
     }
@@ -165,43 +174,31 @@ impl StoryEvidence {
     }
 
     fn links_of_move(&self, recorded: &RecordedMove) -> Vec<StoryLink> {
-        let links = [
-            recorded.fingerprint.map(StoryLink::of_fingerprint),
-            recorded.replay_id.as_deref().map(StoryLink::of_replay_id),
-            self.link_of_id(recorded.message_id.as_deref()),
-        ];
-        links.into_iter().flatten().collect()
+        recorded.proofs().chain(self.link_of_id(recorded.message_id.as_deref())).collect()
     }
 
     fn group(&self) -> Vec<MessageEvidence<'_>> {
-        let is_recorded =
-            |copy: &MessageCopy| self.moves.iter().any(|one| one.fingerprint == Some(copy.fingerprint));
-        let copies = self
-            .copies
-            .iter()
-            .filter(|copy| !matches!(copy.place, CopyPlace::Archive(_)) || is_recorded(copy));
-        let copies = copies.map(|copy| (self.links_of_copy(copy), Some(copy), None));
-        let moves = self.moves.iter().map(|recorded| (self.links_of_move(recorded), None, Some(recorded)));
-        let mut groups: Vec<(HashSet<StoryLink>, MessageEvidence<'_>)> = Vec::new();
-        for (links, copy, recorded) in copies.chain(moves) {
-            let mut all_links = HashSet::from_iter(links.iter().copied());
-            let mut joined = MessageEvidence {
-                copies: Vec::new(),
-                moves: Vec::new(),
+        let is_proven = |copy: &MessageCopy| {
+            !matches!(copy.place, CopyPlace::Archive(_))
+                || self.moves.iter().any(|one| one.evidence.fingerprint == Some(copy.fingerprint))
+        };
+        let copies = self.copies.iter().filter(|found| is_proven(&found.evidence)).map(|found| {
+            EvidenceGroup { copies: vec![&found.evidence], moves: Vec::new(), is_match: found.is_match }
+        });
+        let moves = self.moves.iter().map(|found| EvidenceGroup {
+            copies: Vec::new(),
+            moves: vec![&found.evidence],
+            is_match: found.is_match,
+        });
+        let groups = join_groups(copies.chain(moves).collect(), self.has_lasting_ids);
+        let matches = groups.into_iter().filter(|group| group.is_match);
+        matches
+            .map(|EvidenceGroup { copies, moves, .. }| MessageEvidence {
+                copies,
+                moves,
                 replays: &self.replays,
                 restores: &self.restores,
-            };
-            for (known, other) in
-                groups.extract_if(.., |(known, _)| links.iter().any(|link| known.contains(link)))
-            {
-                all_links.extend(known);
-                joined.copies.extend(other.copies);
-                joined.moves.extend(other.moves);
-            }
-            joined.copies.extend(copy);
-            joined.moves.extend(recorded);
-            groups.push((all_links, joined));
-        }
-        groups.into_iter().map(|(_, evidence)| evidence).collect()
+            })
+            .collect()
     }
 }

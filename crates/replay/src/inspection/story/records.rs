@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 
+use super::copy::StoryLink;
 use super::{StoryActor, StoryEventKind};
 use crate::message::fingerprint::Fingerprint;
 
@@ -20,6 +21,14 @@ pub struct RecordedMove {
     pub key: Option<String>,
     pub error_type: Option<String>,
     pub failed: Option<Timestamp>,
+}
+
+impl RecordedMove {
+    /// The links that prove other evidence to be about this message.
+    pub(super) fn proofs(&self) -> impl Iterator<Item = StoryLink> + use<> {
+        let replay_id = self.replay_id.as_deref().map(StoryLink::of_replay_id);
+        self.fingerprint.map(StoryLink::of_fingerprint).into_iter().chain(replay_id)
+    }
 }
 
 /// What a replay does to all its messages. It explains a header for which no audit record is found.

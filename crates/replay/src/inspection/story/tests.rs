@@ -229,6 +229,68 @@ fn failure_precedes_its_discard_even_if_the_producers_clock_is_ahead() {
     assert_eq!(only_story(evidence).1, ["Failed: Timeout", "Discarded by ann"]);
 }
 
+fn with_id(mut message: Message, id: &str) -> Message {
+    message.properties.message_id = Some(id.to_owned());
+    message
+}
+
+#[test]
+fn discard_of_another_message_with_the_same_id_is_no_part_of_the_story() {
+    let [discarded, waits] = ["B1", "B2"].map(|body| with_id(failed(body, 0, "Timeout"), "shared"));
+    for (has_archive, is_match) in [(false, false), (true, false), (false, true), (true, true)] {
+        let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+        add(&mut evidence, &waits, waiting(), true);
+        if has_archive {
+            add(&mut evidence, &discarded, CopyPlace::Archive("file".to_owned()), is_match);
+        }
+        evidence.add_move(moved(&discarded, Discarded, "r1", 5), is_match);
+
+        let stories = evidence.into_stories(DLQ);
+
+        let states = Vec::from_iter(stories.iter().map(|story| (story.state, story.undo.is_some())));
+        assert_eq!(states, Vec::from_iter(is_match.then_some((StoryState::Discarded, has_archive))));
+    }
+}
+
+#[test]
+fn messages_with_one_id_have_separate_stories_if_one_replay_has_moved_both() {
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    for body in ["B1", "B2"] {
+        evidence.add_move(moved(&with_id(failed(body, 0, "Timeout"), "shared"), Discarded, "r1", 5), true);
+    }
+    assert_eq!(evidence.into_stories(DLQ).len(), 2);
+}
+
+#[test]
+fn discarded_record_is_not_the_one_with_the_same_content_that_waits() {
+    let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
+    add(&mut evidence, &record(9, 0), waiting(), true);
+    add(&mut evidence, &record(8, 0), CopyPlace::Settled, true);
+    evidence.add_move(moved(&record(8, 0), Discarded, "r1", 5), false);
+
+    let (story, _) = only_story(evidence);
+
+    assert_eq!(
+        (story.name().as_str(), story.state, story.undo.is_some()),
+        ("0:8", StoryState::Discarded, true)
+    );
+}
+
+#[test]
+fn identical_messages_are_counted_and_their_return_is_an_event() {
+    let twin = with_id(failed("twin", 0, "Timeout"), "m1");
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    for place in [waiting(), CopyPlace::Archive("file".to_owned()), CopyPlace::Archive("file".to_owned())] {
+        add(&mut evidence, &twin, place, true);
+    }
+    evidence.add_move(moved(&twin, Discarded, "r1", 5), false);
+
+    let (story, lines) = only_story(evidence);
+
+    assert_eq!(story.count, 2);
+    assert_eq!(lines[1..], ["Discarded by ann", "Restored, or an identical message has stayed"]);
+}
+
 #[test]
 fn broad_search_keeps_a_bounded_number_of_stories_and_reports_that() {
     let mut evidence = StoryEvidence::new(Capabilities::KAFKA);

@@ -148,12 +148,13 @@ impl StoryRead {
         Some(rows.map(|rows| {
             let positions = Vec::from_iter(rows.into_iter().map(|(position, _)| position));
             let is_narrow = positions.len() as u64 <= MAX_WAITING_MATCHES;
-            (index.queue.clone(), is_narrow.then(|| self.to_evidence(index, &positions)))
+            (index.queue.clone(), is_narrow.then(|| self.to_evidence(index, scan.started, &positions)))
         }))
     }
 
-    fn to_evidence(&self, index: &MessageIndex, matches: &[usize]) -> StoryEvidence {
+    fn to_evidence(&self, index: &MessageIndex, read: Timestamp, matches: &[usize]) -> StoryEvidence {
         let mut evidence = StoryEvidence::new(self.source.capabilities());
+        evidence.set_earlier_read(index.queue.name.clone(), read);
         for (position, row) in index.rows.iter().enumerate() {
             evidence.add_copy(matches.contains(&position), row.history.is_some(), || to_copy(index, row));
         }

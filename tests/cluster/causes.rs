@@ -72,11 +72,12 @@ async fn cause_is_surveyed_and_replayed_without_storing_its_error_text() {
 
     let id = &survey.causes[0].id;
     let (_, out, _) = inspect(&world, &[], &[]).await;
-    let days = (jiff::Timestamp::now().as_second() - 1_767_348_008) / 86_400;
+    let now = jiff::Timestamp::now().as_second();
+    let [first, last] = [1_767_348_001, 1_767_348_008].map(|time| (now - time) / 86_400);
     let expected = format!(
         "orders.queue.dlq: 9 messages, 9 of them read\n\nCauses\n\n  \
         {id}  6 (67%)  InvalidOrder: order <*> of <*> has no address\n      \
-        failed    2026-01-02T10:00:01Z to 2026-01-02T10:00:08Z, ended {days} days ago\n      \
+        first seen {first} days ago (2026-01-02T10:00:01Z), last seen {last} days ago (2026-01-02T10:00:08Z)\n      \
         example   m-1: order 1 of user1{PERSONAL} has no address\n      \
         typical   header tenant = a (6 of them)\n      \
         replay    redrive replay orders -n {} --cause {id} -j REASON\n",

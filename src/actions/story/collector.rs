@@ -181,6 +181,11 @@ impl StoryCollector {
         report
             .not_searched
             .extend(gaps.map(|gap| format!("among the {messages} that have left {searched_queue}, {gap}")));
+        if evidence.has_moves_after_read() {
+            report
+                .not_searched
+                .push(format!("{messages} that have reached {searched_queue} since its last read"));
+        }
         if self.has_keyless_records {
             report.not_searched.push("audit records without a key (search for the message id)".to_owned());
         }

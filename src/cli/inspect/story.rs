@@ -117,7 +117,7 @@ impl InspectArguments {
             CopyPlace::Settled => {
                 on_queue(&["export"], &queue.name).with([("--message-id", source.id.as_ref()?)])
             }
-            CopyPlace::Queue(_) => return None,
+            CopyPlace::Queue(_) | CopyPlace::Moved => return None,
         };
         can_export.then(|| export.pipe(on_queue(&["restore", "-"], &queue.name)))
     }

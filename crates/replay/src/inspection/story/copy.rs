@@ -19,6 +19,8 @@ const MAX_TEXT: usize = 400;
 pub enum CopyPlace {
     /// It waits in this queue.
     Queue(String),
+    /// A move has taken it out of its queue since that was read.
+    Moved,
     /// Its log still has it, and the ledger hides it.
     Settled,
     /// The file at this path has it. That proves no move, because an archive is written before its replay.

@@ -76,7 +76,7 @@ impl MessageEvidence<'_> {
 
         let queues = BTreeSet::from_iter(self.copies.iter().filter_map(|copy| match &copy.place {
             CopyPlace::Queue(name) => Some(name.clone()),
-            CopyPlace::Settled | CopyPlace::Archive(_) | CopyPlace::Originals(_) => None,
+            CopyPlace::Moved | CopyPlace::Settled | CopyPlace::Archive(_) | CopyPlace::Originals(_) => None,
         }));
         let has_only_failed = events.iter().all(|one| one.event.kind == StoryEventKind::Failed);
         if has_only_failed && queues.iter().all(|name| name == searched_queue) {

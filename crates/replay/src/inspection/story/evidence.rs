@@ -39,6 +39,8 @@ pub struct StoryEvidence {
     has_new_links: bool,
     replays: HashMap<String, KnownReplay>,
     restores: Vec<RecordedRestore>,
+    /// The name of a queue whose copies come from an earlier read, and the start of that read.
+    earlier_read: Option<(String, Timestamp)>,
     matches: usize,
     has_dropped_matches: bool,
     has_dropped_candidates: bool,
@@ -55,10 +57,22 @@ impl StoryEvidence {
             has_new_links: false,
             replays: HashMap::new(),
             restores: Vec::new(),
+            earlier_read: None,
             matches: 0,
             has_dropped_matches: false,
             has_dropped_candidates: false,
         }
+    }
+
+    /// The copies in this queue come from a read that began at `time`, so a later move may have taken them.
+    pub fn set_earlier_read(&mut self, queue: String, time: Timestamp) {
+        self.earlier_read = Some((queue, time));
+    }
+
+    /// Whether a message may have failed again after the earlier read.
+    pub fn has_moves_after_read(&self) -> bool {
+        let is_later = |time| self.moves.iter().any(|found| found.evidence.time > time);
+        self.earlier_read.as_ref().is_some_and(|(_, time)| is_later(*time))
     }
 
     /// Whether there were more matches than it keeps.
@@ -99,6 +113,7 @@ impl StoryEvidence {
         if (is_linked || is_match && self.take_match()) && self.has_room() {
             self.links.extend(links);
             self.has_new_links = true;
+            self.mark_moved_copies(&recorded);
             self.moves.push(Found { evidence: recorded, is_match });
         }
     }
@@ -128,6 +143,19 @@ impl StoryEvidence {
         stories
             .sort_by_key(|story| std::cmp::Reverse(story.events.iter().filter_map(|event| event.time).max()));
         stories
+    }
+
+    fn mark_moved_copies(&mut self, recorded: &RecordedMove) {
+        let Some((queue, _)) = self.earlier_read.as_ref().filter(|(_, time)| recorded.time > *time) else {
+            return;
+        };
+        for Found { evidence: copy, .. } in &mut self.copies {
+            if matches!(&copy.place, CopyPlace::Queue(name) if name == queue)
+                && recorded.fingerprint == Some(copy.fingerprint)
+            {
+                copy.place = CopyPlace::Moved;
+            }
+        }
     }
 
     fn logged_copies(&self) -> impl Iterator<Item = &MessageCopy> {

@@ -292,6 +292,19 @@ fn identical_messages_are_counted_and_their_return_is_an_event() {
 }
 
 #[test]
+fn copy_from_an_earlier_read_does_not_wait_after_its_replay() {
+    let message = failed("a", 0, "Timeout");
+    for (read, state) in [(4, StoryState::Replayed), (6, StoryState::Waiting)] {
+        let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+        evidence.set_earlier_read(DLQ.to_owned(), at(read));
+        add(&mut evidence, &message, waiting(), true);
+        evidence.add_move(moved(&message, Replayed, "r1", 5), false);
+        assert_eq!(evidence.has_moves_after_read(), state == StoryState::Replayed);
+        assert_eq!(only_story(evidence).0.state, state);
+    }
+}
+
+#[test]
 fn broad_search_keeps_a_bounded_number_of_stories_and_reports_that() {
     let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
     for number in 0..2 * MAX_MATCHES as u64 {

@@ -19,6 +19,7 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::audit::AuditStreamGap;
 use self::collector::StoryCollector;
 pub(crate) use self::collector::add_copy;
 pub(crate) use self::files::default_directories;
@@ -48,7 +49,7 @@ pub(crate) struct StorySearch<'a> {
     /// The cluster of the queue's pipeline.
     pub(crate) cluster: Option<&'a Connected>,
     /// The operator's audit stream, or why it is not read.
-    pub(crate) audit_stream: Result<Arc<dyn RecordStream>, String>,
+    pub(crate) audit_stream: Result<Arc<dyn RecordStream>, AuditStreamGap>,
     /// The directories with the archives and audit files of replays without a cluster.
     pub(crate) directories: Vec<PathBuf>,
     /// The maximum number of messages to read from each queue.

@@ -11,6 +11,7 @@ use crate::actions::audit::{AuditCoverage, needs_stream, read_records};
 use crate::actions::cluster::Connected;
 use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
+use crate::actions::story::AuditStreamGap;
 use crate::api::DlqReplay;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::audit_address::AuditAddress;
@@ -142,12 +143,14 @@ async fn list_streams(cluster: &Connected) -> Result<Vec<(String, (String, Strin
 }
 
 /// The stream of the only operator that has one, or why there is none to read.
-pub(super) async fn find_operators_stream(cluster: &Connected) -> Result<AuditAddress, String> {
-    let streams = list_streams(cluster).await.map_err(|error| error.to_string())?;
-    let [(namespace, (location, secret))] = streams.as_slice() else {
-        return Err(format!("{} installed operators have one: read it with redrive audit", streams.len()));
+pub(super) async fn find_operators_stream(cluster: &Connected) -> Result<AuditAddress, AuditStreamGap> {
+    let streams = list_streams(cluster).await.map_err(|error| AuditStreamGap::ListOperators(error.into()))?;
+    let (namespace, (location, secret)) = match streams.as_slice() {
+        [] => return Err(AuditStreamGap::NoStream),
+        [only] => only,
+        several => return Err(AuditStreamGap::SeveralStreams(several.len())),
     };
-    let endpoint = from_secret(cluster, namespace, secret).await.map_err(|error| error.to_string())?;
+    let endpoint = from_secret(cluster, namespace, secret).await?;
     Ok(AuditAddress { endpoint, location: location.clone() })
 }
 

@@ -14,7 +14,7 @@ use redrive_replay::selection::Criteria;
 use redrive_topology::names::shell_word;
 use serde::{Deserialize, Serialize};
 
-use self::error::FilterError;
+pub(super) use self::error::FilterError;
 use super::error::PageError;
 use super::index::{ContentQuery, MAX_HEADER_BYTES, MessageIndex, MessageRow};
 use crate::api::{

@@ -9,12 +9,14 @@ use parking_lot::Mutex;
 use redrive_replay::inspection::story::{CopyPlace, MessageCopy, StoryEvidence};
 use tokio::time::sleep;
 
-use super::filter::MessageFilter;
+use super::filter::{FilterError, MessageFilter};
 use super::index::{MessageIndex, MessageRow};
-use super::scans::{QueueSource, Scans};
+use super::scans::{QueueScanError, QueueSource, Scans};
 use super::team::QueueAccess;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::actions::story::{MAX_WAITING_MATCHES, StoryQuery, StoryReport, StorySearch, default_directories};
+use crate::actions::story::{
+    AuditStreamGap, MAX_WAITING_MATCHES, StoryQuery, StoryReport, StorySearch, default_directories,
+};
 
 const MAX_READS: usize = 16;
 const SCAN_LIMIT: u64 = 100_000;
@@ -31,7 +33,20 @@ pub(super) struct StoryRead {
 pub(super) struct StoryResult {
     pub(super) ended: Timestamp,
     /// The report, or why there is none.
-    pub(super) report: Result<StoryReport, String>,
+    pub(super) report: Result<StoryReport, StorySearchError>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum StorySearchError {
+    #[error("it was cancelled")]
+    Cancelled,
+    /// Has the broker's word for a queue.
+    #[error("the {0} itself was not read")]
+    Unread(&'static str),
+    #[error(transparent)]
+    Filter(FilterError),
+    #[error(transparent)]
+    Open(#[from] QueueScanError),
 }
 
 /// The recent searches, newest first.
@@ -90,12 +105,16 @@ impl StoryRead {
         self.result.get()
     }
 
-    async fn run(self: &Arc<Self>, scans: &Scans, filter: &MessageFilter) -> Result<StoryReport, String> {
+    async fn run(
+        self: &Arc<Self>,
+        scans: &Scans,
+        filter: &MessageFilter,
+    ) -> Result<StoryReport, StorySearchError> {
         let (queue, evidence) = loop {
             match self.read_index(scans, filter) {
                 Some(read) => break read?,
                 None if scans.stop.is_cancelled() || self.is_forgotten() => {
-                    return Err("it was cancelled".to_owned());
+                    return Err(StorySearchError::Cancelled);
                 }
                 None => sleep(POLL_INTERVAL).await,
             }
@@ -106,7 +125,7 @@ impl StoryRead {
         let _turn = scans.other_turns.acquire().await;
         let opened =
             scans.stop.run_until_cancelled(self.source.open()).await.filter(|_| !self.is_forgotten());
-        let (queue, broker) = opened.ok_or("it was cancelled")?.map_err(|error| error.to_string())?;
+        let (queue, broker) = opened.ok_or(StorySearchError::Cancelled)??;
         let is_local = matches!(self.source.access(), QueueAccess::Local);
         let search = StorySearch {
             query: self.query.clone(),
@@ -117,7 +136,7 @@ impl StoryRead {
             } else {
                 None
             },
-            audit_stream: Err("use redrive inspect".to_owned()),
+            audit_stream: Err(AuditStreamGap::Console),
             directories: if is_local { default_directories() } else { Vec::new() },
             scan_limit: SCAN_LIMIT,
             stop: &scans.stop,
@@ -135,16 +154,15 @@ impl StoryRead {
         &self,
         scans: &Scans,
         filter: &MessageFilter,
-    ) -> Option<Result<(ReadableQueue, Option<StoryEvidence>), String>> {
-        let unread =
-            || Some(Err(format!("the {} itself was not read", self.source.capabilities().words.queue)));
+    ) -> Option<Result<(ReadableQueue, Option<StoryEvidence>), StorySearchError>> {
+        let unread = || Some(Err(StorySearchError::Unread(self.source.capabilities().words.queue)));
         let Some(scan) = scans.last(&self.source) else { return unread() };
         let progress = scan.progress();
         if progress.is_pending() {
             return None;
         }
         let Some(index) = &progress.index else { return unread() };
-        let rows = filter.rows(index, Timestamp::now()).map_err(|error| error.to_string());
+        let rows = filter.rows(index, Timestamp::now()).map_err(StorySearchError::Filter);
         Some(rows.map(|rows| {
             let positions = Vec::from_iter(rows.into_iter().map(|(position, _)| position));
             let is_narrow = positions.len() as u64 <= MAX_WAITING_MATCHES;

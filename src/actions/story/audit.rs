@@ -9,28 +9,53 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
+use crate::actions::error::ActionError;
 use crate::actions::list;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{AdmittedBy, DlqReplay, ReplayOperation};
 use crate::brokers::interface::{ALL_KEYS, RecordStream};
 use crate::replay_worker::audit::{AuditRecord, stored_records};
 
+/// Why a search does not read the audit stream.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AuditStreamGap {
+    #[error("the cluster was not reached")]
+    NoCluster,
+    #[error("only redrive inspect reads it")]
+    Console,
+    #[error("no installed operator has one")]
+    NoStream,
+    #[error("{0} installed operators have one: read it with redrive audit")]
+    SeveralStreams(usize),
+    #[error(transparent)]
+    ListOperators(Box<dyn std::error::Error + Send + Sync>),
+    #[error(transparent)]
+    Secret(#[from] ActionError),
+}
+
 impl StorySearch<'_> {
     /// The replays of the pipeline, the oldest first. `None` without a pipeline, or if they can't be listed.
     pub(super) async fn list_replays(&self, collector: &SharedCollector) -> Option<Vec<DlqReplay>> {
         let pipeline = self.queue.pipeline.as_ref()?.name_any();
-        match list::in_namespace::<DlqReplay>(self.cluster?).await {
+        let report_gap = |why: &dyn std::fmt::Display| {
+            collector
+                .lock()
+                .report
+                .not_searched
+                .push(format!("the DlqReplays and their audit records ({why})"));
+        };
+        let Some(cluster) = self.cluster else {
+            report_gap(&AuditStreamGap::NoCluster);
+            return None;
+        };
+        match list::in_namespace::<DlqReplay>(cluster).await {
             Ok(mut replays) => {
                 replays.retain(|replay| replay.spec.pipeline_ref.name == pipeline && !replay.spec.dry_run);
                 replays.sort_by_key(ResourceExt::creation_timestamp);
                 Some(replays)
             }
             Err(error) => {
-                collector
-                    .lock()
-                    .report
-                    .not_searched
-                    .push(format!("the DlqReplays and their audit records ({error})"));
+                report_gap(&error);
                 None
             }
         }

@@ -8,7 +8,9 @@ use serde::Serialize;
 
 use super::InspectArguments;
 use crate::actions::inspect::InspectReport;
-use crate::actions::story::{MAX_WAITING_MATCHES, StoryQuery, StoryReport, StorySearch, default_directories};
+use crate::actions::story::{
+    AuditStreamGap, MAX_WAITING_MATCHES, StoryQuery, StoryReport, StorySearch, default_directories,
+};
 use crate::brokers::address_guard::AddressGuard;
 use crate::cli::audit::find_operators_stream;
 use crate::cli::escape::clean;
@@ -63,7 +65,7 @@ impl InspectArguments {
         };
         let stream = match &cluster {
             Some(cluster) => find_operators_stream(cluster).await,
-            None => Err(String::new()),
+            None => Err(AuditStreamGap::NoCluster),
         };
         let search = StorySearch {
             query,

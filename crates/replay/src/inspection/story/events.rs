@@ -104,7 +104,7 @@ impl MessageEvidence<'_> {
         })
     }
 
-    /// The most copies with one fingerprint in one place.
+    /// The number of identical messages: the maximum number of copies that share a fingerprint and a place.
     fn count_identical(&self) -> usize {
         let count = |copy: &&MessageCopy| {
             self.copies

@@ -10,6 +10,7 @@ use super::grouping::{EvidenceGroup, join_groups};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEventKind};
 use crate::capabilities::Capabilities;
+use crate::message::fingerprint::Fingerprint;
 use crate::run::to_epoch_millis;
 
 /// A search with more matching copies and audit records is not about one message.
@@ -73,6 +74,7 @@ impl StoryEvidence {
     pub fn has_moves_after_read(&self) -> bool {
         let is_later = |time| self.moves.iter().any(|found| found.evidence.time > time);
         self.earlier_read.as_ref().is_some_and(|(_, time)| is_later(*time))
+            || self.copies.iter().any(|found| found.evidence.place == CopyPlace::Moved)
     }
 
     /// Whether there were more matches than it keeps.
@@ -113,7 +115,11 @@ impl StoryEvidence {
         if (is_linked || is_match && self.take_match()) && self.has_room() {
             self.links.extend(links);
             self.has_new_links = true;
-            self.mark_moved_copies(&recorded);
+            if let Some(fingerprint) = recorded.fingerprint
+                && self.earlier_read.as_ref().is_some_and(|(_, time)| recorded.time > *time)
+            {
+                self.mark_moved_copies(fingerprint);
+            }
             self.moves.push(Found { evidence: recorded, is_match });
         }
     }
@@ -145,13 +151,11 @@ impl StoryEvidence {
         stories
     }
 
-    fn mark_moved_copies(&mut self, recorded: &RecordedMove) {
-        let Some((queue, _)) = self.earlier_read.as_ref().filter(|(_, time)| recorded.time > *time) else {
-            return;
-        };
+    fn mark_moved_copies(&mut self, fingerprint: Fingerprint) {
+        let Some((queue, _)) = &self.earlier_read else { return };
         for Found { evidence: copy, .. } in &mut self.copies {
-            if matches!(&copy.place, CopyPlace::Queue(name) if name == queue)
-                && recorded.fingerprint == Some(copy.fingerprint)
+            if copy.fingerprint == fingerprint
+                && matches!(&copy.place, CopyPlace::Queue(name) if name == queue)
             {
                 copy.place = CopyPlace::Moved;
             }
@@ -179,6 +183,10 @@ impl StoryEvidence {
         if self.has_room() {
             self.links.extend(self.links_of_copy(&copy));
             self.has_new_links = true;
+            // The ledger is read after the queue.
+            if copy.place == CopyPlace::Settled {
+                self.mark_moved_copies(copy.fingerprint);
+            }
             self.copies.push(Found { evidence: copy, is_match });
         }
     }

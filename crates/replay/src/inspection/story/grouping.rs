@@ -76,7 +76,8 @@ impl EvidenceGroup<'_> {
     }
 
     fn contradicts(&self, other: &Self) -> bool {
-        let (keys, other_keys) = (self.keys(), other.keys());
+        let keys = self.keys();
+        let other_keys = other.keys();
         let has_other_key = !keys.is_empty() && !other_keys.is_empty() && keys.is_disjoint(&other_keys);
         // A replay moves each message once.
         has_other_key

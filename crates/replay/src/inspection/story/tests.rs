@@ -305,6 +305,16 @@ fn copy_from_an_earlier_read_does_not_wait_after_its_replay() {
 }
 
 #[test]
+fn copy_from_an_earlier_read_does_not_wait_if_the_ledger_lists_it() {
+    let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
+    evidence.set_earlier_read(DLQ.to_owned(), at(4));
+    add(&mut evidence, &record(0, 0), waiting(), true);
+    add(&mut evidence, &record(0, 0), CopyPlace::Settled, true);
+    assert!(evidence.has_moves_after_read());
+    assert_eq!(only_story(evidence).0.state, StoryState::Removed);
+}
+
+#[test]
 fn broad_search_keeps_a_bounded_number_of_stories_and_reports_that() {
     let mut evidence = StoryEvidence::new(Capabilities::KAFKA);
     for number in 0..2 * MAX_MATCHES as u64 {

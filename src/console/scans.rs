@@ -49,7 +49,7 @@ const MAX_KEPT_BYTES: usize = 16 << 20;
 /// The same during the automatic read of a small queue, which must not drop the large scan of another page.
 const MAX_FOLLOWED_BYTES: usize = 144 << 20;
 const MAX_SCANS: usize = 64;
-/// The team console's maximum number of parallel scans, and separately of parallel exports and edit previews.
+/// The team console's maximum number of parallel scans, and separately of its other reads.
 const TEAM_READS: usize = 2;
 /// The time without a request after which a scan counts as idle.
 const IDLE_AFTER: SignedDuration = SignedDuration::from_mins(5);
@@ -559,8 +559,8 @@ pub(super) struct Scans {
     recent: Mutex<Vec<Arc<QueueScan>>>,
     /// The local console reads one queue at a time.
     pub(super) turn: Arc<Semaphore>,
-    /// The permits for exports and edit previews. They are separate, so that a slow download delays no scan of another
-    /// queue.
+    /// The permits for exports, edit previews and story searches. They are separate, so that a slow download delays no
+    /// scan of another queue.
     pub(super) other_turns: Arc<Semaphore>,
     /// `None` in the local console.
     limits: Option<ScanLimits>,

@@ -180,7 +180,8 @@ async function overviewKeepsRightsApart() {
 
 async function exportsHaveTheRightsOfPages() {
   await reader.get(`${ORDERS}/export`, 405);
-  await reader.post(`${ORDERS}/export`, {}, "order-body", FOREIGN);
+  // The console runs two exports at a time, so the third waits.
+  await Promise.all([1, 2, 3].map(() => reader.post(`${ORDERS}/export`, {}, "order-body", FOREIGN)));
   await reader.post(`${ORDERS}/export?id=unknown-id`, {}, 200, FOREIGN);
   await inspector.post(`${ORDERS}/export`, {}, "order-id", BODIES);
   await viewer.post(`${ORDERS}/export`, {}, 403);

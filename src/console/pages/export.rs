@@ -47,13 +47,6 @@ pub(in crate::console) async fn download(
         console.selection(&source, &filter)?.select
     };
     source.access().require_visible(&MessageData::read_by_scan(&select))?;
-    let busy = "the console is at its limit of parallel exports and previews: try again in a moment";
-    let turn = console
-        .scans
-        .other_turns
-        .clone()
-        .try_acquire_owned()
-        .map_err(|_| ActionError::Conflict(busy.to_owned()))?;
     let (mut queue, broker) =
         source.open().await.map_err(|error| ActionError::Conflict(error.to_string()))?;
     queue.lock_timeout = LOCK_TIMEOUT;
@@ -72,7 +65,12 @@ pub(in crate::console) async fn download(
             .map_err(|_| io::ErrorKind::BrokenPipe.into())
     })?;
     source.access().log_read("export", filter.fingerprint.parse().ok());
+    let turns = console.scans.other_turns.clone();
     console.scans.reads.spawn(async move {
+        let turn = tokio::select! {
+            turn = turns.acquire() => turn,
+            () = sender.closed() => return,
+        };
         let result = export.run(u64::MAX, &*broker.client(), &stop).await;
         drop(turn);
         let error = match result {
@@ -109,7 +107,7 @@ async fn respond_with_file(lines: mpsc::Receiver<ExportChunk>) -> PageResult {
     Ok((headers, Body::from_stream(stream::iter(first.map(Ok)).chain(chunks))).into_response())
 }
 
-/// Sends a space while the scan finds no match. JSON permits spaces before the next line's object.
+/// Sends a space while the scan waits for its turn or finds no match. JSON permits spaces before the next line's object.
 fn with_keepalive(lines: mpsc::Receiver<ExportChunk>) -> impl Stream<Item = ExportChunk> {
     stream::unfold(lines, |mut lines| async move {
         let received = tokio::time::timeout(KEEPALIVE_INTERVAL, lines.recv()).await;

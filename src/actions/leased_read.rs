@@ -12,6 +12,9 @@ pub(crate) const BILLED_COUNT_PAUSE: Duration = Duration::from_secs(20);
 
 pub(crate) const APPROXIMATE_COUNTS: &str = "Counts with ~ are approximate, and can be a minute late.";
 
+/// The part of [`describe_effects`] that matters for a replay, which removes what it hides.
+pub(crate) const REPLAY_EFFECTS: &str = "reads are billed, and raise receive counts";
+
 /// A read that no user has asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a read hides messages and is billed, so the queue is read only on request")]

@@ -247,12 +247,12 @@ pub(super) fn report_lock_wait(timeout: Duration) {
     eprintln!("waiting up to {}s until a replay or another reader releases the queue", timeout.as_secs());
 }
 
-/// For a command whose purpose is to read the queue. Prints the effects of a leased read.
-pub(super) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker) {
+/// For a command whose purpose is to read the queue. Prints `effects` if the read is leased.
+pub(super) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker, effects: &str) {
     queue.is_requested = true;
     queue.on_wait = report_lock_wait;
     if broker.endpoint.capabilities().has_leased_reads {
-        eprintln!("note: {}", describe_effects());
+        eprintln!("note: {effects}");
         queue.on_wait = |timeout| {
             eprintln!(
                 "waiting up to {}s for messages that the queue counts, but another reader may hide",
@@ -278,7 +278,7 @@ impl ChosenQueue {
         pipeline: Option<RetryPipeline>,
         lift_delivery_limit: bool,
     ) -> Result<Self, CommandError> {
-        request_read(&mut queue, &broker);
+        request_read(&mut queue, &broker, &describe_effects());
         super::delivery_limit::offer_to_lift(&queue, &broker, lift_delivery_limit).await?;
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;

@@ -5,8 +5,10 @@ use std::process::{Output, Stdio};
 
 use kube::api::ListParams;
 use redrive::api::DlqReplay;
+use redrive_testkit::terminal::{assert_brief, on_screen};
 use serde_json::json;
 
+use crate::support::amqp::Wire;
 use crate::support::eventually;
 use crate::support::replays::phase_of;
 use crate::support::world::World;
@@ -99,12 +101,9 @@ async fn an_interruption_deletes_the_replays_that_wait_for_approval() {
 
 /// Runs `redrive` on a pseudo-terminal, and types the answer.
 pub(crate) async fn on_terminal(world: &World, words: &str, answer: &str) -> (i32, String) {
-    let script = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
-    let mut command = std::process::Command::new("python3");
-    command
-        .args(["-c", script, env!("CARGO_BIN_EXE_redrive"), "-n", &world.namespace])
-        .args(words.split(' '));
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_redrive"));
+    command.args(["-n", &world.namespace]).args(words.split(' '));
+    let mut child = on_screen(&command).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(answer.as_bytes()).unwrap();
     finish(child).await
 }
@@ -129,5 +128,15 @@ async fn replay_on_a_terminal_is_kept_only_if_confirmed_and_is_found_by_its_pipe
         assert_eq!(replays(&world).await.len(), resources, "{words}");
     }
     world.until_messages(&[("cards.queue", 2), ("cards.queue.dlq", 3)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn ordinary_replay_asks_once_in_few_words() {
+    let world = with_pipelines("brief", &[("cards", "payments", 5)], json!({"preset": "OnCall"})).await;
+    let _consumer = Wire::open(&world).await.succeed("cards.queue").await;
+    let (code, screen) = on_terminal(&world, "replay cards -j fixed-in-4.2.1", "y\n").await;
+    assert_eq!(code, 0, "{screen}");
+    assert_brief(&screen);
     world.leave().await;
 }

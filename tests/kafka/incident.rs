@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord};
+use redrive_testkit::terminal::{on_screen, wrap};
 use tempfile::TempDir;
 
 use crate::command::{Ended, feed, keep_files_in, redrive};
@@ -13,9 +14,6 @@ import os, pty, subprocess, sys
 master, slave = pty.openpty()
 os.write(master, sys.stdin.buffer.read() + b'\\x04')
 sys.exit(subprocess.call(sys.argv[1:], stdin=slave))";
-
-/// Runs its arguments with a terminal as their input and their output.
-const SCREEN: &str = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
 
 /// An error text with the nouns that the output must not reword.
 pub(crate) const TIMEOUT_TEXT: &str = "the message queue is full";
@@ -92,27 +90,13 @@ impl Incident {
 
     #[track_caller]
     pub(crate) fn run_on_terminal(&self, words: &str, answers: &str, code: i32) -> Ended {
-        self.run_with(TERMINAL, words, answers, code)
+        expect_code(&mut wrap(TERMINAL, &self.on_topic(words)), answers, code)
     }
 
     /// The standard output is everything that the terminal shows.
     #[track_caller]
     pub(crate) fn run_on_screen(&self, words: &str, answers: &str, code: i32) -> Ended {
-        self.run_with(SCREEN, words, answers, code)
-    }
-
-    #[track_caller]
-    fn run_with(&self, script: &str, words: &str, answers: &str, code: i32) -> Ended {
-        let command = self.on_topic(words);
-        let mut terminal = Command::new("python3");
-        terminal.args(["-c", script]).arg(command.get_program()).args(command.get_args());
-        for (name, value) in command.get_envs() {
-            match value {
-                Some(value) => terminal.env(name, value),
-                None => terminal.env_remove(name),
-            };
-        }
-        expect_code(terminal.current_dir(&self.directory), answers, code)
+        expect_code(&mut on_screen(&self.on_topic(words)), answers, code)
     }
 
     pub(crate) async fn replayed(&self) -> usize {

@@ -3,9 +3,12 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
+use redrive_testkit::command::feed;
 use redrive_testkit::kafka::TestRecord;
+use redrive_testkit::terminal::{assert_brief, on_screen};
 
 use crate::orders::Orders;
+use crate::printed::Printed;
 
 #[tokio::test]
 async fn plan_expects_no_more_failures_than_its_limit() {
@@ -34,4 +37,13 @@ async fn last_wait_ends_when_the_replayed_records_are_committed_regardless_of_li
 
     let ended = replay.wait_with_output().unwrap();
     assert!(has_waited && ended.status.success(), "{}", String::from_utf8_lossy(&ended.stdout));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ordinary_replay_asks_once_in_few_words() {
+    let orders = Orders::create(&[]).await;
+    orders.dead_letter(&["a", "b"]).await;
+    orders.kafka.consume(&orders.billing, &orders.topic, None).await;
+    let screen = Printed::from_output(feed(&mut on_screen(&orders.command("replay")), "y\n"));
+    assert_brief(&screen.succeeds().out);
 }

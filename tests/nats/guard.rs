@@ -1,10 +1,13 @@
 //! The replay guard, the adaptive pace, and the count of the messages that fail again.
 
+use redrive_testkit::command::feed;
 use redrive_testkit::nats::Answer;
+use redrive_testkit::terminal::{assert_brief, on_screen};
 use rstest::rstest;
 use serde_json::json;
 
 use crate::orders::{Orders, STREAM, UNATTENDED};
+use crate::printed::Printed;
 use crate::running_replay::{RunningReplay, add_dead_letters};
 
 const GUARDED: [&str; 6] =
@@ -117,4 +120,13 @@ async fn adaptive_pace_moves_the_repaired_cause_and_only_tests_the_other() {
     assert_eq!(ledger.handled().len(), 12);
     assert!(ledger.failed().len() < 200);
     assert_eq!(orders.count_left(), 200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ordinary_replay_asks_once_in_few_words() {
+    let orders = Orders::create().await;
+    orders.dead_letter(&["a", "b"]).await;
+    let _ledger = orders.consume(|_| Answer::Ack).await;
+    let screen = Printed::from_output(feed(&mut on_screen(&orders.command("replay")), "y\n"));
+    assert_brief(&screen.succeeds().out);
 }

@@ -2,9 +2,11 @@
 
 use std::process::Stdio;
 
+use redrive_testkit::command::feed;
 use redrive_testkit::full::full;
 use redrive_testkit::patience::eventually;
 use redrive_testkit::sqs::{Effect, Faults, Injection, TestMessage};
+use redrive_testkit::terminal::{assert_brief, on_screen};
 use rstest::rstest;
 use serde_json::json;
 
@@ -206,4 +208,13 @@ async fn plan_includes_the_waits_and_counts_nothing_for_a_missing_target() {
     orders.sqs.set_attributes(orders.queue, &[("VisibilityTimeout", "50")]).await;
     orders.run("replay", &["--dry-run"]).succeeds().has("Takes at least 2m");
     orders.replay(&["--to=queue:missing"]).fails().has("Selected not counted").lacks("In the queue 0");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ordinary_replay_asks_once_in_few_words() {
+    let orders = Orders::create().await;
+    orders.dead_letter(&["a", "b"]).await;
+    let _consumer = orders.sqs.consume(orders.queue, |_| true);
+    let screen = Printed::from_output(feed(&mut on_screen(&orders.command("replay")), "y\n"));
+    assert_brief(&screen.succeeds().out);
 }

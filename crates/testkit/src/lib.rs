@@ -30,6 +30,8 @@ pub mod specs;
 #[cfg(feature = "io")]
 pub mod sqs;
 #[cfg(feature = "io")]
+pub mod terminal;
+#[cfg(feature = "io")]
 pub mod test_cluster;
 #[cfg(feature = "io")]
 pub mod tls_listener;

@@ -30,6 +30,7 @@ use crate::actions::cause_rows::read_cause_rows;
 use crate::actions::direct_replay::files::create_state_directory;
 use crate::actions::direct_replay::ledger::{NO_HISTORY, needs_start_time};
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PlanRefusal};
+use crate::actions::leased_read::REPLAY_EFFECTS;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
 use crate::brokers::interface::{Broker, Capabilities, ScanError};
@@ -396,7 +397,7 @@ async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, Comman
     queue.reader.allows_unknown = direct.allow_unknown_settings;
     queue.frameworks = FrameworkFile::table(direct.framework_headers.as_ref());
     queue.key = KeyLocation::or_default(direct.message_key.clone(), broker.endpoint.capabilities());
-    request_read(&mut queue, &broker);
+    request_read(&mut queue, &broker, REPLAY_EFFECTS);
     offer_to_lift(&queue, &broker, direct.lift_delivery_limit).await?;
     Ok(ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline: None })
 }

@@ -205,8 +205,7 @@ impl Screen {
     }
 
     pub(super) fn show(&mut self, replay: &DlqReplay, is_end: bool) {
-        let capabilities = self.capabilities;
-        let words = capabilities.words;
+        let words = self.capabilities.words;
         if let Some(plan) = self.next_plan(replay) {
             self.result(&plan);
         }
@@ -226,10 +225,8 @@ impl Screen {
         let is_current =
             replay.succeeded().is_some_and(|phase| phase.observed_generation == replay.metadata.generation);
         let is_new = is_current && std::mem::replace(&mut self.lines.phase, message.clone()) != message;
-        let is_waiting = |phase: &ReplayReason| match phase {
-            ReplayReason::Canary => capabilities.has_leased_reads,
-            phase => matches!(phase, ReplayReason::Paused | ReplayReason::AwaitingApproval),
-        };
+        let is_waiting =
+            |phase: &ReplayReason| matches!(phase, ReplayReason::Paused | ReplayReason::AwaitingApproval);
         if let Some(phase) = replay.phase().filter(is_waiting) {
             // The reason stays on the screen after the replay has continued.
             if is_new && !is_end {

@@ -3,7 +3,9 @@
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
+
+use redrive_testkit::terminal::wrap;
 
 use super::super::command::{command, directory};
 use crate::support::{Vhost, eventually};
@@ -34,14 +36,7 @@ impl TerminalReplay {
             command(v, "replay --to queue:orders --audit-file audit --wait-for-returns 1s --batch 5");
         let output = directory(v).join("output");
         let file = File::create(&output).unwrap();
-        let mut terminal = Command::new("python3");
-        terminal.args(["-c", TERMINAL]).arg(replay.get_program()).args(replay.get_args());
-        for (name, value) in replay.get_envs() {
-            match value {
-                Some(value) => terminal.env(name, value),
-                None => terminal.env_remove(name),
-            };
-        }
+        let mut terminal = wrap(TERMINAL, &replay);
         terminal
             .current_dir(directory(v))
             .stdin(Stdio::piped())

@@ -52,3 +52,16 @@ async fn console_suggests_unknown_headers_and_counts_records_without_a_topic() {
     assert_has(&page, "frameworkHeaders:\n  errorMessage: lastError\n  workQueue: src.topic");
     assert_has(&page, "No known header names the work topic of 1 record.");
 }
+
+#[tokio::test]
+async fn replay_without_consumers_moves_all_records_although_the_form_has_the_adaptive_pace() {
+    let incident = Incident::new().await;
+    let console = start_console(&incident).await;
+    let form = format!("/queues/-/{}/replay", incident.dead_letter_topic);
+    let fields = "name=replay&select=%7B%7D&rate=10&justification=fixed";
+    let run = console.submit(&form, &format!("{fields}&is_adaptive=true&without_consumers=true")).await;
+    console.page_with(&run, "Start: replay 6 records").await;
+    console.submit(&run, "action=Start").await;
+    console.page_with(&run, "Back to the topic").await;
+    assert_eq!(incident.replayed().await, 6);
+}

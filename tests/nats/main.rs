@@ -13,6 +13,8 @@ mod orders;
 mod queue;
 mod released;
 mod running_replay;
+#[path = "../sqs/story.rs"]
+mod story;
 mod targets;
 
 use redrive_testkit::{command, plain_console, printed};

@@ -15,6 +15,7 @@ mod reads;
 mod released;
 mod replays;
 mod restore;
+mod story;
 mod targets;
 mod writers;
 

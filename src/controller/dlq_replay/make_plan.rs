@@ -210,6 +210,7 @@ fn refuse_discard_of_retries(findings: &mut [Finding], target: &ReplayTarget) {
 #[cfg(test)]
 mod tests {
     use rstest::rstest;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -221,5 +222,20 @@ mod tests {
         let mut findings = [Finding { severity: Severity::Warning, check, message: String::new() }];
         refuse_discard_of_retries(&mut findings, &target);
         assert_eq!(findings[0].severity, severity);
+    }
+
+    #[rstest]
+    #[case::hidden_body(json!({"auditHeaders": ["/orderId"]}), true)]
+    #[case::visible_body(json!({"auditHeaders": ["/orderId"], "allowBody": true}), false)]
+    #[case::unlisted_key(json!({}), false)]
+    fn plan_warns_if_audit_records_omit_a_listed_key(#[case] policy: Value, #[case] warns: bool) {
+        let spec = json!({
+            "broker": {"secretRef": {"name": "broker"}},
+            "source": {"queue": {"name": "orders"}},
+            "messageKey": {"body": "/orderId"},
+            "replayPolicy": policy,
+        });
+        let pipeline = RetryPipeline::new("orders", serde_json::from_value(spec).unwrap());
+        assert_eq!(check_key(&pipeline).is_some(), warns);
     }
 }

@@ -68,15 +68,17 @@ impl StoryReads {
         self.0.lock().iter().find(|read| read.source.is_same(source) && read.query == query).cloned()
     }
 
-    /// Starts a search, unless the same one is running or has just ended.
+    /// Starts a search, unless the same one is running, or has just ended and no read of the queue has begun since.
     pub(super) fn request(&self, scans: &Arc<Scans>, source: &QueueSource, filter: &MessageFilter) {
         let Some(query) = to_query(filter).filter(|_| source.access().refusal().is_none()) else { return };
         let mut recent = self.0.lock();
         if let Some(position) =
             recent.iter().position(|read| read.source.is_same(source) && read.query == query)
         {
-            let is_old =
-                |result: &StoryResult| Timestamp::now().duration_since(result.ended) > MIN_RESULT_LIFETIME;
+            let is_old = |result: &StoryResult| {
+                Timestamp::now().duration_since(result.ended) > MIN_RESULT_LIFETIME
+                    || scans.last(source).is_some_and(|scan| scan.started > result.ended)
+            };
             if !recent[position].result().is_some_and(is_old) {
                 return;
             }

@@ -64,7 +64,8 @@ async fn discarded_message_is_restored_whole_and_returns_to_its_source() {
 
     let mut replayed = orders.sqs.take("bills").await.remove(0);
     let own: Value = serde_json::from_str(replayed.text_of("x-redrive").unwrap()).unwrap();
-    assert_eq!((&own["replay-count"], &own["source-arn"]), (&json!("1"), &Value::Null));
+    assert_eq!(own["replay-count"], "1");
+    assert_eq!([&own["source-arn"], &own["source-id"]], [&Value::Null; 2]);
     replayed.attributes.remove("x-redrive");
     assert_eq!((replayed.body, replayed.attributes), (original.body, original.attributes));
     assert_eq!(replayed.system["MessageGroupId"], "acme");

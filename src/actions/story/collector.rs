@@ -166,6 +166,7 @@ impl StoryCollector {
             message_id: record.message_id.clone(),
             fingerprint: record.fingerprint.as_ref().and_then(|text| text.parse().ok()),
             replay_id: record.replay_id.clone(),
+            previous_replay_id: record.previous_replay_id.clone(),
             key: record.key.clone().filter(|_| queue.why_key_is_hidden().is_none()),
             error_type: record.error_type.clone(),
             failed: record.failed,

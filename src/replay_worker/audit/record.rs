@@ -88,6 +88,9 @@ pub(crate) struct AuditRecord<Subject = AuditSubject> {
     pub(crate) fingerprint: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replay_id: Option<String>,
+    /// The `replay_id` of the message's last replay before this move.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) previous_replay_id: Option<String>,
     /// As `NAME=VALUE`, if the pipeline allows it. Only then does the record have the error type and the time of the failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) key: Option<String>,
@@ -138,6 +141,7 @@ impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
             message_id: message.properties.message_id.clone(),
             fingerprint: entry.fingerprint.map(|fingerprint| fingerprint.to_string()),
             replay_id: entry.replay_id.clone(),
+            previous_replay_id: text(audited::PREVIOUS_REPLAY_ID),
             origin: place((message.exchange.clone(), message.routing_key.clone())),
             target: entry.target.clone().map(place),
             outcome,

@@ -5,16 +5,21 @@ use redrive_replay::cause::Cause;
 use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties, truncate};
 use redrive_replay::plan::settings::RunSettings;
 
 // The released `MovedMessage` has no fields for these, so they reach the journal as headers.
 pub(in crate::replay_worker) const KEY: &str = "x-redrive-audit-key";
 pub(in crate::replay_worker) const ERROR_TYPE: &str = "x-redrive-audit-error-type";
 pub(in crate::replay_worker) const FAILED: &str = "x-redrive-audit-failed";
+pub(in crate::replay_worker) const PREVIOUS_REPLAY_ID: &str = "x-redrive-audit-previous-replay-id";
+
+/// A publisher can set the header to any text.
+const MAX_REPLAY_ID: usize = 64;
 
 #[derive(Default)]
 pub(crate) struct AuditedFields {
@@ -46,6 +51,9 @@ impl AuditedFields {
         );
         let listed = |name: &String| Some((name.clone(), message.properties.header(name)?.clone()));
         let mut headers: HeaderTable = self.headers.iter().filter_map(listed).collect();
+        if let Some(id) = message.properties.header(header::ID).and_then(HeaderValue::as_text) {
+            headers.insert(PREVIOUS_REPLAY_ID.to_owned(), truncate(id, MAX_REPLAY_ID).into());
+        }
         if let Some(location) = &self.key {
             self.add_key_and_failure(message, location, &mut headers);
         }

@@ -81,7 +81,7 @@ pub enum StoryEventKind {
     /// Replayed or discarded.
     Removed,
     Restored,
-    /// It waits in a queue after its last move, and nothing records why.
+    /// It is in a queue again after a move, and nothing records why.
     Reappeared,
 }
 

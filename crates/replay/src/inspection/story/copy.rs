@@ -54,6 +54,8 @@ pub struct CopyHistory {
     /// Stays the same in all unedited copies.
     pub(super) content: Option<StoryLink>,
     pub(super) replay_id: Option<StoryLink>,
+    /// The id of the message from which it was copied, if the copy has got a new one.
+    pub(super) source_id: Option<StoryLink>,
     pub(super) replays: u64,
     pub(super) first_failure: Option<u64>,
     pub(super) replayed: Option<HeaderMove>,
@@ -107,6 +109,7 @@ impl CopyHistory {
             was_moved: Self::exists(message),
             content: Some(StoryLink::of((&message.body, record_key(properties), id, first_failure))),
             replay_id: text(header::ID).map(StoryLink::of_replay_id),
+            source_id: text(header::SOURCE_ID).and_then(StoryLink::of_message_id),
             replays: replays(message),
             first_failure,
             replayed: read_move(header::AT, header::REQUEST),
@@ -155,7 +158,8 @@ impl MessageCopy {
 
     /// The links that prove other evidence to be about this message.
     pub(super) fn proofs(&self) -> impl Iterator<Item = StoryLink> + use<> {
-        [Some(StoryLink::of_fingerprint(self.fingerprint)), self.history.replay_id].into_iter().flatten()
+        let fingerprint = StoryLink::of_fingerprint(self.fingerprint);
+        [Some(fingerprint), self.history.replay_id, self.history.source_id].into_iter().flatten()
     }
 
     /// Its links without the message id, which a publisher may use for several messages.

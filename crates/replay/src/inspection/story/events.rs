@@ -63,6 +63,16 @@ impl OrderedEvent {
     }
 }
 
+/// A discarded message can move again only after it has come back. `events` are in order.
+fn add_unrecorded_restores(events: &mut Vec<OrderedEvent>) {
+    for position in (1..events.len()).rev() {
+        let next = &events[position];
+        if events[position - 1].event.kind == StoryEventKind::Discarded && next.state_after().is_some() {
+            events.insert(position, OrderedEvent::undated(StoryEventKind::Reappeared, next.order));
+        }
+    }
+}
+
 impl MessageEvidence<'_> {
     /// `None` for a message that has only failed, and waits in `searched_queue`.
     pub(super) fn into_story(mut self, searched_queue: &str) -> Option<MessageStory> {
@@ -73,6 +83,7 @@ impl MessageEvidence<'_> {
         self.add_failures(&mut events);
         self.add_unrecorded_removals(&mut events);
         events.sort_by_key(|event| event.order);
+        add_unrecorded_restores(&mut events);
 
         let queues = BTreeSet::from_iter(self.copies.iter().filter_map(|copy| match &copy.place {
             CopyPlace::Queue(name) => Some(name.clone()),

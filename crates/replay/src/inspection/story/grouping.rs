@@ -1,7 +1,7 @@
 //! Decides which evidence is about the same message.
 //!
-//! A shared fingerprint or replay id proves that. A shared message id or content only suggests it, because publishers
-//! repeat both. It therefore joins evidence only where nothing contradicts it.
+//! A shared fingerprint or replay id proves that, and so does a copy that names its source. A shared message id, key or
+//! content only suggests it, because publishers repeat them. It therefore joins evidence only where nothing contradicts it.
 
 use std::collections::HashSet;
 
@@ -19,9 +19,15 @@ pub(super) struct EvidenceGroup<'a> {
 
 /// `has_lasting_ids` tells whether all copies of a message have the same id.
 pub(super) fn join_groups(parts: Vec<EvidenceGroup<'_>>, has_lasting_ids: bool) -> Vec<EvidenceGroup<'_>> {
-    let proven = join(parts, |one, other| !one.proofs().is_disjoint(&other.proofs()));
+    let proven = join(parts, |one, other| {
+        !one.proofs().is_disjoint(&other.proofs()) || one.is_copy_of(other) || other.is_copy_of(one)
+    });
     join(proven, |one, other| {
-        !one.contradicts(other) && (one.shares_content(other) || has_lasting_ids && one.shares_id(other))
+        let is_suggested = one.shares_content(other)
+            || has_lasting_ids && one.shares_id(other)
+            || one.is_kept_by(other)
+            || other.is_kept_by(one);
+        is_suggested && !one.contradicts(other)
     })
 }
 
@@ -66,6 +72,20 @@ impl EvidenceGroup<'_> {
 
     fn replays(&self) -> HashSet<&String> {
         self.moves.iter().filter_map(|recorded| recorded.actor.replay.as_ref()).collect()
+    }
+
+    fn is_copy_of(&self, other: &Self) -> bool {
+        let mut source_ids = self.copies.iter().filter_map(|copy| copy.history.source_id);
+        source_ids
+            .any(|source| other.ids().into_iter().any(|id| StoryLink::of_message_id(id) == Some(source)))
+    }
+
+    /// Whether `other` has only audit records, one of which is about the replay that has kept a copy with this key.
+    fn is_kept_by(&self, other: &Self) -> bool {
+        let mut writers = self.copies.iter().filter_map(|copy| copy.history.set_aside_by());
+        other.copies.is_empty()
+            && writers.any(|writer| other.replays().iter().any(|replay| *replay == writer))
+            && !self.keys().is_disjoint(&other.keys())
     }
 
     /// Whether the broker still has the dead letter of its first failure.

@@ -17,6 +17,8 @@ pub struct RecordedMove {
     pub fingerprint: Option<Fingerprint>,
     /// Of the copy that was published.
     pub replay_id: Option<String>,
+    /// Of the copy that has left its queue, if a replay had published it.
+    pub previous_replay_id: Option<String>,
     /// As `NAME=VALUE`. Few records have it, and the failure before the move.
     pub key: Option<String>,
     pub error_type: Option<String>,
@@ -26,8 +28,9 @@ pub struct RecordedMove {
 impl RecordedMove {
     /// The links that prove other evidence to be about this message.
     pub(super) fn proofs(&self) -> impl Iterator<Item = StoryLink> + use<> {
-        let replay_id = self.replay_id.as_deref().map(StoryLink::of_replay_id);
-        self.fingerprint.map(StoryLink::of_fingerprint).into_iter().chain(replay_id)
+        let replay_ids =
+            [&self.replay_id, &self.previous_replay_id].map(|id| id.as_deref().map(StoryLink::of_replay_id));
+        self.fingerprint.map(StoryLink::of_fingerprint).into_iter().chain(replay_ids.into_iter().flatten())
     }
 }
 

@@ -78,6 +78,11 @@ fn moved(message: &Message, kind: StoryEventKind, replay: &str, seconds: u64) ->
         message_id: message.properties.message_id.clone(),
         fingerprint: Some(Fingerprint::of(message)),
         replay_id: (kind != Discarded).then(|| replay.to_owned()),
+        previous_replay_id: message
+            .properties
+            .header(header::ID)
+            .and_then(HeaderValue::as_text)
+            .map(str::to_owned),
         key: None,
         error_type: None,
         failed: None,
@@ -322,4 +327,59 @@ fn broad_search_keeps_a_bounded_number_of_stories_and_reports_that() {
     }
     assert!(evidence.has_dropped_matches());
     assert_eq!(evidence.into_stories(DLQ).len(), MAX_MATCHES);
+}
+
+#[test]
+fn audit_records_of_a_message_without_an_id_are_joined_by_its_replay_id() {
+    let first = failed("a", 0, "Timeout");
+    let again = replayed(failed("a", 20, "Timeout"), "r1", 10, "1");
+    let mut evidence = StoryEvidence::new(Capabilities::NATS);
+    evidence.add_move(moved(&first, Replayed, "r1", 10), true);
+    evidence.add_move(moved(&again, Discarded, "r2", 30), true);
+    assert_eq!(only_story(evidence).1, ["Replayed by ann", "Discarded by ann"]);
+}
+
+#[test]
+fn restored_copy_with_a_new_id_continues_the_story_of_its_source() {
+    let first = with_id(failed("a", 0, "Timeout"), "m1");
+    let restored = with_id(with(first.clone(), &[(header::SOURCE_ID, "m1")]), "m2");
+    let mut evidence = StoryEvidence::new(Capabilities::SQS);
+    for message in [&first, &restored] {
+        add(&mut evidence, message, CopyPlace::Archive("file".to_owned()), true);
+    }
+    evidence.add_move(moved(&first, Discarded, "r1", 5), false);
+    evidence.add_move(moved(&restored, Replayed, "r2", 9), false);
+
+    let (story, lines) = only_story(evidence);
+
+    let restore = "Restored, or an identical message has stayed";
+    assert_eq!(lines, ["Failed: Timeout", "Discarded by ann", restore, "Replayed by ann"]);
+    assert_eq!(story.undo, None);
+}
+
+#[test]
+fn kept_originals_without_ids_are_joined_with_the_audit_records_of_their_key() {
+    let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
+    let messages = ["a", "b"].map(|body| failed(body, 0, "Timeout"));
+    let key = Some("orderId=4711".to_owned());
+    let queues = PipelineQueues::default();
+    for message in &messages {
+        let original = kept(message.clone(), "r1", 5);
+        let place = CopyPlace::Originals("kept".to_owned());
+        let copy = MessageCopy::read(
+            &original,
+            Fingerprint::of(&original),
+            place,
+            FailureContext::built_in(&queues),
+        );
+        evidence.add_copy(true, true, || MessageCopy { key: key.clone(), ..copy });
+    }
+    for message in &messages {
+        evidence.add_move(RecordedMove { key: key.clone(), ..moved(message, Discarded, "r1", 5) }, true);
+    }
+
+    let stories = evidence.into_stories(DLQ);
+
+    let states = Vec::from_iter(stories.iter().map(|story| (story.state, story.undo.is_some())));
+    assert_eq!(states, [(StoryState::Discarded, true); 2]);
 }

@@ -7,6 +7,7 @@ use super::body::{request_payload, to_function_event};
 use super::failure::arrival_millis;
 use super::new_message::{NewMessage, SendRefusal, SendTarget};
 use super::own_attribute::SOURCE_ARN;
+use crate::dead_letter::rewrite::header::SOURCE_ID;
 use crate::framework::{remove_failure_headers, sqs_row};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
 use crate::message::broker::RESERVED_HEADER;
@@ -16,12 +17,14 @@ use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo, set_writer};
 /// An edit sets it to give the messages of a standard queue the group that a FIFO queue needs.
 pub const GROUP_HEADER: &str = "MessageGroupId";
 
-/// Keeps the source or the time of the failure in a message that stays a dead letter. A send would lose both.
+/// Keeps the id, and the source or the time of the failure, in a message that stays a dead letter. A send would lose them.
 pub(crate) fn keep_failure(properties: &mut Properties) {
     let moved = SqsView::of(properties).filter(|view| view.writer == DeadLetterWriter::RedrivePolicy);
     let source = moved.and_then(|view| view.origin).map(HeaderValue::from);
     let arrival = arrival_millis(properties).map(|millis| HeaderValue::Text(millis.to_string().into_bytes()));
+    let id = properties.message_id.as_deref().map(HeaderValue::from);
     let headers = properties.headers.get_or_insert_default();
+    headers.extend(id.map(|id| (SOURCE_ID.to_owned(), id)));
     headers.extend(source.map(|source| (SOURCE_ARN.to_owned(), source)));
     headers.extend(arrival.map(|arrival| (ARRIVAL_TIMESTAMP.to_owned(), arrival)));
 }
@@ -37,7 +40,9 @@ pub(crate) fn prepare_replay(message: &mut Message) {
     remove_failure_headers(message);
     let is_added = |name: &str| sqs_row(writer).exported.contains(&name);
     let headers = message.properties.headers.get_or_insert_default();
-    headers.retain(|name, _| !is_added(name) && name != SOURCE_ARN && name != ARRIVAL_TIMESTAMP);
+    headers.retain(|name, _| {
+        !is_added(name) && ![SOURCE_ID, SOURCE_ARN, ARRIVAL_TIMESTAMP].contains(&name.as_str())
+    });
 }
 
 /// Gives a prepared and edited message the form that its target needs.

@@ -141,9 +141,11 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
         connection_note: arguments.broker.connection_note(&pipeline.spec.broker_for_replays()),
     };
     let client = broker.client();
-    let report = match client.storage() {
+    let mut report = match client.storage() {
         BrokerStorage::Queues => {
-            let report = consumers::check(&broker, &pipeline, &arguments.cluster).await.map_err(explain)?;
+            let mut report =
+                consumers::check(&broker, &pipeline, &arguments.cluster).await.map_err(explain)?;
+            report.on_call.check_originals(&*client, &pipeline).await;
             return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
         }
         BrokerStorage::Topics(topics) => {
@@ -158,6 +160,7 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
             PipelineCheckReport::new(&pipeline, parts, &arguments.cluster)
         }
     };
+    report.on_call.check_originals(&*client, &pipeline).await;
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
 }
 

@@ -165,3 +165,17 @@ async fn imported_pipeline_with_the_preset_exports_and_edits(
     assert_eq!((&*original.data, header(original, "tenant's").as_deref()), (BODY, Some("acme")));
     world.leave().await;
 }
+
+#[tokio::test]
+async fn check_lists_no_job_that_needs_a_missing_originals_queue() {
+    let world =
+        World::with_dead_letters("no-originals", json!({"preset": "OnCall", "originalsQueue": "kept"}), 0)
+            .await;
+    let (code, text) = redrive(&world, "check orders").await;
+    assert!(code != 0 && text.contains("Not found: kept") && !text.contains("messages, edit"), "{text}");
+
+    world.broker.put(&["queues", &world.vhost, "kept"], json!({"durable": true})).await;
+    let (code, text) = redrive(&world, "check orders").await;
+    assert!(code == 0 && text.contains("messages, edit"), "{text}");
+    world.leave().await;
+}

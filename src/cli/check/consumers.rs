@@ -49,7 +49,7 @@ pub(super) struct ConsumersReport {
     /// What the operator reports in the pipeline's status.
     #[serde(skip_serializing_if = "Option::is_none")]
     reported: Option<Condition>,
-    on_call: OnCallReport,
+    pub(super) on_call: OnCallReport,
     /// What this check can't see.
     not_checked: Vec<String>,
 }
@@ -139,7 +139,7 @@ impl ConsumersReport {
             || self.consumers.as_ref().is_none_or(is_mistaken)
         {
             true => CommandOutcome::Changes,
-            false => CommandOutcome::Nothing,
+            false => self.on_call.outcome(),
         }
     }
 

@@ -6,7 +6,10 @@ use serde::Serialize;
 use super::part::{CheckedPart, PartState};
 use super::write_finding;
 use crate::api::RetryPipeline;
+use crate::brokers::interface::Broker;
+use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
+use crate::cli::escape::clean;
 
 const MAX_LISTED_PIPELINES: usize = 10;
 
@@ -21,6 +24,9 @@ pub(super) struct OnCallReport {
     /// A queue that the command names, and that Redrive does not declare.
     #[serde(skip_serializing_if = "Option::is_none")]
     originals_queue: Option<String>,
+    /// The pipeline's `originalsQueue`, if the broker is known to lack it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing_originals_queue: Option<String>,
     has_message_key: bool,
     #[serde(skip)]
     can_edit: bool,
@@ -32,6 +38,7 @@ impl OnCallReport {
     pub(super) fn new(pipeline: &RetryPipeline, cluster: &Cluster) -> Self {
         let missing = pipeline.missing_on_call_settings();
         Self {
+            missing_originals_queue: None,
             has_message_key: pipeline.spec.message_key.is_some(),
             can_edit: pipeline.spec.broker.keeps_originals(),
             approved_jobs: pipeline.approved_on_call_jobs(),
@@ -45,7 +52,26 @@ impl OnCallReport {
         }
     }
 
+    /// Removes the jobs that need the pipeline's `originalsQueue`, if that is missing.
+    pub(super) async fn check_originals(&mut self, broker: &dyn Broker, pipeline: &RetryPipeline) {
+        let Some(policy) = &pipeline.spec.replay_policy else { return };
+        let Some(name) = &policy.originals_queue else { return };
+        if matches!(broker.has_queue(pipeline.spec.vhost(), name).await, Ok(false)) {
+            let jobs: &[&str] =
+                if policy.keep_originals { &["edit", "replay", "discard"] } else { &["edit"] };
+            self.allowed_jobs.retain(|job| !jobs.contains(job));
+            self.missing_originals_queue = Some(clean(name));
+        }
+    }
+
+    pub(super) fn outcome(&self) -> CommandOutcome {
+        if self.missing_originals_queue.is_some() { CommandOutcome::Changes } else { CommandOutcome::Nothing }
+    }
+
     pub(super) fn write(&self, out: &mut String) {
+        if let Some(name) = &self.missing_originals_queue {
+            write_finding(out, "Not found: ", &format!("{name}, which is the originalsQueue. Create it."));
+        }
         if !self.has_message_key {
             write_finding(
                 out,
@@ -54,7 +80,11 @@ impl OnCallReport {
             );
         }
         if !self.allowed_jobs.is_empty() {
-            let edit = if self.can_edit { "" } else { " An edit needs `redrive replay --broker`." };
+            let edit = if self.can_edit {
+                ""
+            } else {
+                " To edit, change an export and run `redrive restore --allow-edited`."
+            };
             write_finding(out, "On-call can: ", &format!("{}.{edit}", self.allowed_jobs.join(", ")));
         }
         let Some(command) = &self.command else { return };

@@ -15,7 +15,7 @@ use crate::cli::cluster::Cluster;
 #[serde(rename_all = "camelCase")]
 pub(super) struct PipelineCheckReport {
     parts: Vec<CheckedPart>,
-    on_call: OnCallReport,
+    pub(super) on_call: OnCallReport,
 }
 
 impl PipelineCheckReport {
@@ -28,7 +28,7 @@ impl PipelineCheckReport {
     }
 
     pub(super) fn outcome(&self) -> CommandOutcome {
-        part::outcome(&self.parts)
+        part::outcome(&self.parts).max(self.on_call.outcome())
     }
 
     pub(super) fn text(&self) -> String {

@@ -1548,7 +1548,7 @@ spec:
               rule: '!has(self.broker.nats) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'''
             - message: 'on NATS, replayPolicy.allowedTargets can list only WorkQueue and Discard: remove the others'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Discard"])'
-            - message: 'a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and edit with redrive replay --broker'
+            - message: 'a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and restore an edited export instead'
               rule: '!has(self.broker.nats) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)'
             - message: 'NATS has no recovery, because a consumer''s counters don''t tell handled messages from terminated ones, so nothing proves that an outage has ended: leave out recovery, and run redrive replay'
               rule: '!has(self.broker.nats) || !has(self.recovery)'

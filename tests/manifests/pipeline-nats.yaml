@@ -82,7 +82,7 @@ case: on NATS, edits
 base: nats
 manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: true}}}
 refused:
-  - "spec: a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and edit with redrive replay --broker"
+  - "spec: a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and restore an edited export instead"
 ---
 case: on NATS, a work queue
 base: nats

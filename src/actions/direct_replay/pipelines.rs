@@ -1,5 +1,6 @@
 //! Refuses the dead letters of a pipeline, whose policy and approvals must apply.
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 
@@ -10,8 +11,9 @@ use crate::api::{DlqReplaySpec, ReplayOperation, ReplayTo};
 use crate::brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
 
 /// Only the cluster knows whether a pipeline exists, so the remedy must need rights in the cluster.
-const IF_DELETED: &str = "If the pipeline was deleted, create it again. It keeps all messages.\n\
-    If you no longer have its manifest, `redrive import` generates it from the broker.";
+const IF_DELETED: &str = "If the pipeline was deleted, create it again. It keeps all messages.";
+const IMPORT_ADVICE: &str =
+    "If you no longer have its manifest, `redrive import` generates it from the broker.";
 
 /// The messages belong to a pipeline, whose policy and approvals must apply.
 #[derive(Debug, thiserror::Error)]
@@ -69,6 +71,7 @@ fn pipeline_command(name: &str, namespace: &str, queue: &str) -> String {
 pub(super) fn refuse_managed_queue(
     surroundings: &QueueSurroundings,
     dlq: &str,
+    broker: BrokerKind,
 ) -> Result<(), DirectReplayError> {
     let Some(PipelineOwner { namespace, name }) = &surroundings.owner else { return Ok(()) };
     Err(DirectReplayError::HasPipeline(PipelineRefusal {
@@ -76,7 +79,10 @@ pub(super) fn refuse_managed_queue(
             "{dlq:?} belongs to the pipeline {namespace}/{name}, which has its own rules for replays."
         ),
         command: pipeline_command(name, namespace, dlq),
-        if_deleted: IF_DELETED.to_owned(),
+        if_deleted: match broker {
+            BrokerKind::RabbitMq => format!("{IF_DELETED}\n{IMPORT_ADVICE}"),
+            BrokerKind::Kafka | BrokerKind::Sqs | BrokerKind::Nats => IF_DELETED.to_owned(),
+        },
     }))
 }
 

@@ -138,7 +138,7 @@ impl PartPlanner {
         stop: &CancellationToken,
     ) -> Result<DirectReplay, DirectReplayError> {
         let dlq = &self.readable.name;
-        pipelines::refuse_managed_queue(&self.surroundings, dlq)?;
+        pipelines::refuse_managed_queue(&self.surroundings, dlq, broker.capabilities().kind)?;
         let scan_limit = whole.limits.scan;
         let mut assignment = self.clone().start_assignment(whole, open.max_header_size())?;
         assignment.draft = draft;

@@ -179,7 +179,7 @@ impl ExternalRules {
         if self.broker.has_collector {
             return format!(
                 "a pipeline on {product} has no queue for the originals of edits: set replayPolicy.allowEdit to false, \
-                 and edit with redrive replay --broker"
+                 and restore an edited export instead"
             );
         }
         format!(

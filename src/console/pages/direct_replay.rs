@@ -20,7 +20,7 @@ use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::explanation::ExplanationLine;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayOperation};
+use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
 use crate::brokers::interface::Capabilities;
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
 use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
@@ -137,8 +137,11 @@ fn stage(
     let operation = replay.request.spec.operation();
     let queue = &replay.request.spec.pipeline_ref.name;
     let is_discard = operation == ReplayOperation::Discard;
+    // A restore would duplicate the messages that have failed again.
+    let can_restore =
+        |summary: &ReplaySummary| summary.replayed > 0 && summary.returned.unwrap_or_default() == 0;
     let restores: Vec<String> = (state.parts.iter().zip(&state.archives))
-        .filter(|(part, _)| part.summary().is_some_and(|summary| summary.replayed > 0))
+        .filter(|(part, _)| part.summary().is_some_and(can_restore))
         .map(|(_, archive)| (replays.restore_command)(&archive.to_string_lossy(), &replay.vhost, queue))
         .collect();
     html! { section.card {

@@ -75,8 +75,7 @@ impl NewFailures {
     }
 
     pub(super) fn render(&self, queue_path: &str, words: BrokerWords) -> Markup {
-        let link =
-            |row: &CauseRow| html! { a href={ (queue_path) "/causes/" (row.id) } { "Show this cause" } };
+        let link = |row: &CauseRow| html! { div { a href={ (queue_path) "/causes/" (row.id) } { "Show this cause" } } };
         html! { @if !self.causes.is_empty() { section.card.new-failures {
             h2 { "Failed again" }
             (table(&self.causes, link, words))

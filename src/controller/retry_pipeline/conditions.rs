@@ -144,9 +144,12 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
 }
 
 fn stranded_text(queue: &str) -> String {
+    // The preset drops its parking lot when the policy gets an originalsQueue, and a replay leaves kept originals.
+    let keep =
+        if queue.ends_with(".parking") { ". To keep it, set spec.deadLetter.parkingLot to true" } else { "" };
     format!(
         "queue {queue} was removed from spec.deadLetter and still contains messages: replay them with \
-         `redrive replay PIPELINE --from queue:{queue}`. Redrive deletes the queue once it is empty"
+         `redrive replay PIPELINE --from queue:{queue}`. Redrive deletes the queue once it is empty{keep}"
     )
 }
 

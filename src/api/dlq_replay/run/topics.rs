@@ -67,7 +67,7 @@ impl RetryPipelineSpec {
             (
                 "to.edited",
                 replay.edit().is_some() && !self.broker.keeps_originals(),
-                "edit with redrive replay --broker, which keeps the originals in an archive",
+                "change an export, add it with redrive restore --allow-edited, and discard the originals",
             ),
             ("expiration", replay.expiration == Some(Expiration::Keep), "leave it out"),
             ("select.reasons", !select.reasons.is_empty(), "select causes instead"),

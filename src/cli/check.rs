@@ -21,6 +21,7 @@ use super::cluster::{Cluster, answered, get_pipeline};
 use super::output::OutputFormat;
 use super::plan::text::paragraph;
 use super::{CommandError, CommandOutcome, fail};
+use crate::actions::cluster::Connected;
 use crate::brokers::interface::{BrokerError, BrokerStorage};
 
 const AFTER_HELP: &str = "\
@@ -133,8 +134,16 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
         let printed = arguments.output.print(&parts, &part::text(&parts));
         return Ok(part::outcome(&parts).max(printed));
     };
-    let pipeline = get_pipeline(&cluster, name).await?;
-    let broker = arguments.broker.reach(&cluster, &pipeline).await?;
+    check_pipeline(arguments, &cluster, name).await
+}
+
+async fn check_pipeline(
+    arguments: &CheckArguments,
+    cluster: &Connected,
+    name: &str,
+) -> Result<CommandOutcome, CommandError> {
+    let pipeline = get_pipeline(cluster, name).await?;
+    let broker = arguments.broker.reach(cluster, &pipeline).await?;
     let explain = |error| ConsumerCheckError {
         source: Box::new(error),
         forwarding_note: broker.forwarding_note(),

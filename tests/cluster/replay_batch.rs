@@ -3,7 +3,10 @@
 use std::io::Write as _;
 use std::process::{Output, Stdio};
 
+use futures::StreamExt as _;
 use kube::api::ListParams;
+use lapin::message::Delivery;
+use lapin::options::BasicAckOptions;
 use redrive::api::DlqReplay;
 use redrive_testkit::terminal::{assert_brief, on_screen};
 use serde_json::json;
@@ -134,9 +137,14 @@ async fn replay_on_a_terminal_is_kept_only_if_confirmed_and_is_found_by_its_pipe
 #[tokio::test]
 async fn ordinary_replay_asks_once_in_few_words() {
     let world = with_pipelines("brief", &[("cards", "payments", 5)], json!({"preset": "OnCall"})).await;
-    let _consumer = Wire::open(&world).await.succeed("cards.queue").await;
+    let wire = Wire::open(&world).await;
+    let acknowledge = |delivery: lapin::Result<Delivery>| async move {
+        delivery.unwrap().ack(BasicAckOptions::default()).await.unwrap();
+    };
+    let consumer = tokio::spawn(wire.deliveries("cards.queue").await.for_each(acknowledge));
     let (code, screen) = on_terminal(&world, "replay cards -j fixed-in-4.2.1", "y\n").await;
     assert_eq!(code, 0, "{screen}");
     assert_brief(&screen);
+    consumer.abort();
     world.leave().await;
 }

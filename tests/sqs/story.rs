@@ -9,7 +9,8 @@ use crate::printed::Printed;
 
 #[track_caller]
 fn story_of(orders: &Orders, order: u32) -> Value {
-    let found = orders.run("inspect", &["--search", &format!("orderId={order}"), "-o=json"]).json();
+    let search = format!("--search=orderId={order}");
+    let found = orders.run("inspect", &["--message-key=/orderId", &search, "-o=json"]).json();
     let [story] = found["history"]["stories"].as_array().unwrap().as_slice() else { panic!("{found}") };
     story.clone()
 }

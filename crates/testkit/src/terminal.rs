@@ -31,12 +31,18 @@ pub fn on_screen(command: &Command) -> Command {
     python
 }
 
-/// Checks that a replay has asked one question, and kept the limit of words. Suggested commands don't count.
+/// Checks that a replay has asked one question, and kept the limit of words. Listed messages and suggested commands
+/// don't count.
 #[track_caller]
 pub fn assert_brief(screen: &str) {
     assert_eq!(screen.matches("[y/N]").count(), 1, "{screen}");
     let joined = screen.replace("\\\r\n", " ");
-    let prose = joined.lines().filter(|line| !line.starts_with("  redrive "));
+    let without_list = |paragraph| match str::split_once(paragraph, "\r\n") {
+        Some((heading, _)) if heading.ends_with(" of the plan") => heading,
+        _ => paragraph,
+    };
+    let lines = joined.split("\r\n\r\n").map(without_list).flat_map(str::lines);
+    let prose = lines.filter(|line| !line.starts_with("  redrive "));
     let words = prose.flat_map(str::split_whitespace).count();
     assert!(words <= MAX_WORDS, "{words} words:\n{screen}");
 }

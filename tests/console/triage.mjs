@@ -21,7 +21,7 @@ async function finish(page, left) {
 async function resendOneOrder(page) {
   await page.getByRole("searchbox").fill("4711");
   await button(page, "Search").click();
-  assert.match(await page.locator(".match").innerText(), /^body .*"orderId":4711/);
+  await page.locator(".match", { hasText: /^body .*"orderId":4711/ }).waitFor();
   await link(page, "Replay 1 message…").click();
   await plan(page, "the customer has asked");
   await button(page, "Start").click();

@@ -79,6 +79,8 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
     let finished = world.until_phase("finished", "Completed").await.status.unwrap().summary;
     let consumer = begin_recovery(&world).await;
     let before = begin_replay(&world, "running").await;
+    // The lowest pace, because an upgrade can take minutes on a busy machine.
+    world.edit_replay("running", json!({"pace": {"messagesPerSecond": 1, "batch": 1}})).await;
 
     // Earlier releases lack this CRD, so an upgrade must be able to create it.
     kubectl::say(&["delete", "crd", "causenotesets.redrive.dev", "--ignore-not-found"]);

@@ -212,8 +212,7 @@ async fn plan_includes_the_waits_and_counts_nothing_for_a_missing_target() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ordinary_replay_asks_once_in_few_words() {
-    let orders = Orders::create().await;
-    orders.dead_letter(&["a", "b"]).await;
+    let orders = orders_with(30, 0).await;
     let _consumer = orders.sqs.consume(orders.queue, |_| true);
     let screen = Printed::from_output(feed(&mut on_screen(&orders.command("replay")), "y\n"));
     assert_brief(&screen.succeeds().out);

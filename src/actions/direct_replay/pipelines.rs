@@ -79,9 +79,9 @@ pub(super) fn refuse_managed_queue(
             "{dlq:?} belongs to the pipeline {namespace}/{name}, which has its own rules for replays."
         ),
         command: pipeline_command(name, namespace, dlq),
-        if_deleted: match broker {
-            BrokerKind::RabbitMq => format!("{IF_DELETED}\n{IMPORT_ADVICE}"),
-            BrokerKind::Kafka | BrokerKind::Sqs | BrokerKind::Nats => IF_DELETED.to_owned(),
+        if_deleted: match broker == BrokerKind::RabbitMq {
+            true => format!("{IF_DELETED}\n{IMPORT_ADVICE}"),
+            false => IF_DELETED.to_owned(),
         },
     }))
 }

@@ -152,7 +152,7 @@ mod tests {
     #[rstest]
     #[case(json!({"select": {"routingKeys": ["orders.created"]}, "allowFanout": true}), None)]
     #[case(json!({"to": {"queue": {"name": "ORDERS.shipping"}}}), Some("write workQueue or discard"))]
-    #[case(json!({"to": {"edited": {"removeHeaders": ["a"]}}}), Some("in an archive"))]
+    #[case(json!({"to": {"edited": {"removeHeaders": ["a"]}}}), Some("discard the originals"))]
     fn replay_is_refused_without_a_patch_if_it_does_not_apply(
         #[case] mut spec: Value,
         #[case] refusal: Option<&str>,

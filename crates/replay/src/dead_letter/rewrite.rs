@@ -49,8 +49,6 @@ pub mod header {
     pub const SUPERSEDED: &str = "x-redrive-superseded";
     /// The users who have requested and approved its restore in the team console. A replay removes this header.
     pub const RESTORED_BY: &str = "x-redrive-restored-by";
-    /// On SQS, where each send makes a new id: the id of the dead letter that was kept or restored. A replay removes this header.
-    pub(crate) const SOURCE_ID: &str = "x-redrive-source-id";
 }
 
 /// The replay that has last moved a message, as `namespace/name`.

@@ -9,6 +9,9 @@ use super::{HeaderValue, Properties};
 /// The empty name sorts first, so finding the header needs no search.
 pub(crate) const RESERVED_HEADER: &str = "";
 
+/// On SQS, where each send makes a new id: the id of the dead letter that was kept or restored. A replay removes it.
+pub(crate) const SOURCE_ID: &str = "x-redrive-source-id";
+
 /// Match it without a wildcard, so that the compiler lists the places for a new broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum BrokerKind {

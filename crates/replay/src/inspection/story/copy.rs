@@ -7,6 +7,7 @@ use crate::dead_letter::broker_rules::{first_failure_millis, record_key};
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::dead_letter::rewrite::{header, replays};
+use crate::message::broker::SOURCE_ID;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
 use crate::message::{Message, truncate};
@@ -109,7 +110,7 @@ impl CopyHistory {
             was_moved: Self::exists(message),
             content: Some(StoryLink::of((&message.body, record_key(properties), id, first_failure))),
             replay_id: text(header::ID).map(StoryLink::of_replay_id),
-            source_id: text(header::SOURCE_ID).and_then(StoryLink::of_message_id),
+            source_id: text(SOURCE_ID).and_then(StoryLink::of_message_id),
             replays: replays(message),
             first_failure,
             replayed: read_move(header::AT, header::REQUEST),

@@ -5,6 +5,7 @@ use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header;
 use crate::kafka::record::{Record, RecordHeader};
+use crate::message::broker::SOURCE_ID;
 use crate::message::{HeaderValue, Message};
 
 const DLQ: &str = "dead";
@@ -342,7 +343,7 @@ fn audit_records_of_a_message_without_an_id_are_joined_by_its_replay_id() {
 #[test]
 fn restored_copy_with_a_new_id_continues_the_story_of_its_source() {
     let first = with_id(failed("a", 0, "Timeout"), "m1");
-    let restored = with_id(with(first.clone(), &[(header::SOURCE_ID, "m1")]), "m2");
+    let restored = with_id(with(first.clone(), &[(SOURCE_ID, "m1")]), "m2");
     let mut evidence = StoryEvidence::new(Capabilities::SQS);
     for message in [&first, &restored] {
         add(&mut evidence, message, CopyPlace::Archive("file".to_owned()), true);

@@ -7,10 +7,9 @@ use super::body::{request_payload, to_function_event};
 use super::failure::arrival_millis;
 use super::new_message::{NewMessage, SendRefusal, SendTarget};
 use super::own_attribute::SOURCE_ARN;
-use crate::dead_letter::rewrite::header::SOURCE_ID;
 use crate::framework::{remove_failure_headers, sqs_row};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
-use crate::message::broker::RESERVED_HEADER;
+use crate::message::broker::{RESERVED_HEADER, SOURCE_ID};
 use crate::message::{HeaderValue, Message, Outgoing, Properties};
 use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo, set_writer};
 

@@ -6,10 +6,13 @@ mod groups;
 mod report;
 mod sample;
 
+use std::collections::HashMap;
+
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::cause::{Cause, CauseVariant, cause_of_id};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::dead_letter::rewrite::header::SUPERSEDED;
 use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::framework;
 use redrive_replay::inspection::coverage::ReadCoverage;
@@ -42,7 +45,8 @@ use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
 use crate::replay_worker::clock::epoch_millis;
 
-const MAX_CAUSES_WITHOUT_QUEUE: usize = 1_000;
+/// Bounds each count by cause id.
+const MAX_COUNTED_CAUSES: usize = 1_000;
 
 /// The options of an inspection.
 #[derive(Default)]
@@ -235,6 +239,10 @@ impl InspectionCounter {
                 && is_own(Failure::read(message, context));
             let failed = values.first_time().filter(|_| values.cause().source_queue().is_none());
             self.details.add(id, failed, message, with_body);
+            let superseded = &mut self.report.superseded;
+            if message.properties.header(SUPERSEDED).is_some() && has_room(superseded, id) {
+                *superseded.entry(id.to_owned()).or_default() += 1;
+            }
             let counts = match missing_target(message, context.frameworks) {
                 Some(why) if why != MissingTarget::Unrecorded => {
                     self.report.without_target.entry(why).or_default()
@@ -243,7 +251,7 @@ impl InspectionCounter {
             };
             // The replays of a pipeline need no explicit target.
             if self.queue.pipeline.is_none()
-                && (counts.len() < MAX_CAUSES_WITHOUT_QUEUE || counts.contains_key(id))
+                && has_room(counts, id)
                 && context.return_queue(message).is_none()
             {
                 *counts.entry(id.to_owned()).or_default() += 1;
@@ -255,6 +263,10 @@ impl InspectionCounter {
         self.statistics.add(values);
         self.groups.add(message);
     }
+}
+
+fn has_room(counts: &HashMap<String, u64>, cause: &str) -> bool {
+    counts.len() < MAX_COUNTED_CAUSES || counts.contains_key(cause)
 }
 
 impl MessageVisitor for InspectionCounter {

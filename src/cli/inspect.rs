@@ -346,6 +346,7 @@ impl InspectArguments {
             work_queue,
             without_queue,
             unroutable: report.unroutable.clone(),
+            superseded: report.superseded.clone(),
         }
     }
 }

@@ -103,6 +103,9 @@ pub(crate) struct InspectReport {
     /// By reason and cause id, the messages that must not be taken for those of the queue's only work queue.
     #[serde(skip)]
     pub(crate) without_target: BTreeMap<MissingTarget, HashMap<String, u64>>,
+    /// By cause id, the kept originals, which a replay leaves unless it selects them by their header.
+    #[serde(skip)]
+    pub(crate) superseded: HashMap<String, u64>,
     #[serde(skip)]
     pub(crate) routes: QueueRoutes,
     #[serde(rename = "routes", skip_serializing_if = "Vec::is_empty")]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use redrive_replay::dead_letter::broker_rules::MissingTarget;
+use redrive_replay::dead_letter::rewrite::header::SUPERSEDED;
 use redrive_topology::routes::roles::RouteRole;
 
 use crate::actions::inspect::{CauseReport, InspectReport};
@@ -33,6 +34,8 @@ pub(super) struct InspectCommands {
     /// The messages that an alternate exchange has collected, by cause id.
     pub(super) unroutable: HashMap<String, u64>,
     pub(super) without_target: BTreeMap<MissingTarget, HashMap<String, u64>>,
+    /// The kept originals, by cause id.
+    pub(super) superseded: HashMap<String, u64>,
     /// The groups of all matches, if a replay moves only whole groups.
     pub(super) groups: BTreeSet<String>,
 }
@@ -45,22 +48,23 @@ impl InspectCommands {
         ids: &[String],
         expression: Option<&str>,
     ) -> SuggestedCommand {
-        let target = self.target(|counts| counts_whole_row(counts, row));
+        let counts_all = |counts: &HashMap<String, u64>| counts_whole_row(counts, row);
         let ids = self.variant.as_ref().map_or(ids, std::slice::from_ref);
         let command = (self.replay.clone())
             .with(ids.chunks(CAUSES_PER_FLAG).map(|ids| ("--cause", ids.join(","))))
             .with(expression.map(|expression| ("--expression", expression)))
-            .with(target);
+            .with(self.originals_filter(counts_all))
+            .with(self.target(counts_all));
         self.with_reason(self.with_filters(command))
     }
 
     pub(super) fn replay_matches(&self, report: &InspectReport) -> SuggestedCommand {
-        let target = self.target(|counts| counts.values().sum::<u64>() == report.shown());
+        let counts_all = |counts: &HashMap<String, u64>| counts.values().sum::<u64>() == report.shown();
         let selection = match self.groups.is_empty() {
             true => self.select_matches(report),
             false => self.replay.clone().with(self.groups.iter().map(|group| ("--message-group", group))),
         };
-        self.with_reason(selection.with(target))
+        self.with_reason(selection.with(self.originals_filter(counts_all)).with(self.target(counts_all)))
     }
 
     /// `None` for a retry queue.
@@ -106,6 +110,15 @@ impl InspectCommands {
             .iter()
             .filter_map(|why| self.without_target.get(why))
             .any(|counts| counts_whole_row(counts, row))
+    }
+
+    /// The `--header` flag, only if all messages are kept originals: it would leave out the others.
+    fn originals_filter(
+        &self,
+        counts_all: impl Fn(&HashMap<String, u64>) -> bool,
+    ) -> Option<(&'static str, String)> {
+        (!self.superseded.is_empty() && counts_all(&self.superseded))
+            .then(|| ("--header", format!("{SUPERSEDED}=true")))
     }
 
     /// The `--to` flag, only if no message has a known work queue: it would redirect those messages too.

@@ -48,6 +48,7 @@ fn output_with_coverage(
     };
     let mut counter = InspectionCounter::new(&queue, request, 0);
     messages.into_iter().for_each(|message| counter.visit(message));
+    let mut report = counter.into_report(coverage);
     let commands = InspectCommands {
         client: SuggestedCommand::new(&["client"]),
         replay: SuggestedCommand::new(&["replay", "orders"]),
@@ -60,9 +61,9 @@ fn output_with_coverage(
         without_queue: HashMap::new(),
         unroutable: HashMap::new(),
         without_target: Default::default(),
+        superseded: report.superseded.clone(),
         groups: Default::default(),
     };
-    let mut report = counter.into_report(coverage);
     let text = describe(&mut report, &commands, true);
     assert!(text.lines().count() <= 28 && text.lines().all(|line| line.chars().count() <= 100), "{text}");
     assert!(!json!(report).to_string().contains('\u{202e}'), "{report:?}");
@@ -103,6 +104,18 @@ fn many_variants_fit_one_screen_and_the_command_selects_only_the_first() {
         "{text}"
     );
     assert!(text.ends_with(&format!("--cause {variant} -j REASON\n")), "{text}");
+}
+
+#[test]
+fn command_selects_kept_originals_only_if_its_line_has_nothing_else() {
+    let original = message(&[("x-redrive-superseded", "true")], &json!({"id": 4711}));
+    let flag = "--header x-redrive-superseded=true";
+    for search in [None, Some("4711")] {
+        let (text, _) = output(vec![original.clone()], true, search);
+        assert!(text.contains(flag) && text.contains("1 kept original"), "{text}");
+        let (text, _) = output(vec![original.clone(), message(&[], &json!({"id": 4711}))], true, search);
+        assert!(!text.contains(flag) && text.contains("1 kept original"), "{text}");
+    }
 }
 
 #[test]

@@ -155,6 +155,14 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
     } else if is_unreported && !suggested.contains_key(&FrameworkColumn::ErrorMessage) {
         out += &reporting_advice(commands, report.capabilities);
     }
+    if !report.superseded.is_empty() {
+        let originals = counted(report.superseded.values().sum::<u64>(), "kept original");
+        paragraph(
+            &mut out,
+            "",
+            &format!("This includes {originals}, which a replay has already edited, moved or discarded."),
+        );
+    }
     if let Some(note) = &commands.recovery_note {
         paragraph(&mut out, "", note);
     }

@@ -27,6 +27,9 @@ pub(super) struct OnCallReport {
     /// The pipeline's `originalsQueue`, if the broker is known to lack it.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_originals_queue: Option<String>,
+    /// Why it is unknown whether the broker has the `originalsQueue`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    originals_queue_error: Option<String>,
     has_message_key: bool,
     #[serde(skip)]
     can_edit: bool,
@@ -39,6 +42,7 @@ impl OnCallReport {
         let missing = pipeline.missing_on_call_settings();
         Self {
             missing_originals_queue: None,
+            originals_queue_error: None,
             has_message_key: pipeline.spec.message_key.is_some(),
             can_edit: pipeline.spec.broker.keeps_originals(),
             approved_jobs: pipeline.approved_on_call_jobs(),
@@ -52,16 +56,17 @@ impl OnCallReport {
         }
     }
 
-    /// Removes the jobs that need the pipeline's `originalsQueue`, if that is missing.
+    /// Removes the jobs that need the pipeline's `originalsQueue`, unless the broker is known to have it.
     pub(super) async fn check_originals(&mut self, broker: &dyn Broker, pipeline: &RetryPipeline) {
         let Some(policy) = &pipeline.spec.replay_policy else { return };
         let Some(name) = &policy.originals_queue else { return };
-        if matches!(broker.has_queue(pipeline.spec.vhost(), name).await, Ok(false)) {
-            let jobs: &[&str] =
-                if policy.keep_originals { &["edit", "replay", "discard"] } else { &["edit"] };
-            self.allowed_jobs.retain(|job| !jobs.contains(job));
-            self.missing_originals_queue = Some(clean(name));
+        match broker.has_queue(pipeline.spec.vhost(), name).await {
+            Ok(true) => return,
+            Ok(false) => self.missing_originals_queue = Some(clean(name)),
+            Err(error) => self.originals_queue_error = Some(clean(&error.to_string())),
         }
+        let jobs: &[&str] = if policy.keep_originals { &["edit", "replay", "discard"] } else { &["edit"] };
+        self.allowed_jobs.retain(|job| !jobs.contains(job));
     }
 
     pub(super) fn outcome(&self) -> CommandOutcome {
@@ -71,6 +76,9 @@ impl OnCallReport {
     pub(super) fn write(&self, out: &mut String) {
         if let Some(name) = &self.missing_originals_queue {
             write_finding(out, "Not found: ", &format!("{name}, which is the originalsQueue. Create it."));
+        }
+        if let Some(error) = &self.originals_queue_error {
+            write_finding(out, "Not checked: ", &format!("the jobs that need the originalsQueue: {error}"));
         }
         if !self.has_message_key {
             write_finding(
@@ -117,4 +125,35 @@ pub(super) fn check(pipelines: &[RetryPipeline]) -> Vec<CheckedPart> {
         lines.push(format!("further pipelines that forbid jobs: {more}"));
     }
     lines.iter().map(|line| CheckedPart::new("on-call", PartState::Note, line)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::brokers::memory::MemoryBroker;
+
+    #[tokio::test]
+    async fn edit_is_not_listed_if_the_originals_queue_is_missing_or_unknown() {
+        let spec = json!({
+            "broker": {"secretRef": {"name": "rabbit"}},
+            "source": {"queue": {"name": "orders"}},
+            "replayPolicy": {"preset": "OnCall", "originalsQueue": "kept"},
+        });
+        let pipeline = RetryPipeline::new("orders", serde_json::from_value(spec).unwrap());
+        let broker = MemoryBroker::default();
+        for (is_down, finding) in [(false, "Not found: kept"), (true, "Not checked: ")] {
+            broker.set_down(is_down);
+            let mut report = OnCallReport::new(&pipeline, &Cluster::default());
+            assert!(report.allowed_jobs.contains(&"edit"));
+
+            report.check_originals(&broker, &pipeline).await;
+
+            let mut text = String::new();
+            report.write(&mut text);
+            assert!(text.contains(finding), "{text}");
+            assert!(!report.allowed_jobs.contains(&"edit") && report.allowed_jobs.contains(&"replay"));
+        }
+    }
 }

@@ -137,9 +137,8 @@ fn stage(
     let operation = replay.request.spec.operation();
     let queue = &replay.request.spec.pipeline_ref.name;
     let is_discard = operation == ReplayOperation::Discard;
-    // A restore would duplicate the messages that have failed again.
-    let can_restore =
-        |summary: &ReplaySummary| summary.replayed > 0 && summary.returned.unwrap_or_default() == 0;
+    let has_returns = |summary: &ReplaySummary| summary.returned > Some(0);
+    let can_restore = |summary: &ReplaySummary| summary.replayed > 0 && !has_returns(summary);
     let restores: Vec<String> = (state.parts.iter().zip(&state.archives))
         .filter(|(part, _)| part.summary().is_some_and(can_restore))
         .map(|(_, archive)| (replays.restore_command)(&archive.to_string_lossy(), &replay.vhost, queue))
@@ -172,6 +171,9 @@ fn stage(
                 ("Archive", (!state.archives.is_empty()).then(|| html! { div #archive { @for archive in &state.archives { div { code { (archive.display()) } } } } })),
                 (if is_discard { "To undo" } else { "To restore the originals" }, (!restores.is_empty()).then(|| command(&restores.join("\n")))),
             ]))
+            @if !state.archives.is_empty() && state.parts.iter().filter_map(DlqReplay::summary).any(has_returns) {
+                p.muted { "The " (words.messages) " that failed again are already back: a restore would duplicate them." }
+            }
         }
     } }
 }

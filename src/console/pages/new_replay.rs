@@ -341,7 +341,7 @@ fn fields(
         }
         @if watches_consumers { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
             "Adaptive pace"
-            small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. A cause that still fails stays in the " (words.queue) ". The order of the " (words.messages) " changes." }
+            small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. It stops moving a cause that keeps failing. The order of the " (words.messages) " changes." }
         } } }
         @if is_direct && watches_consumers {
             label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {

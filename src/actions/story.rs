@@ -150,3 +150,37 @@ impl StoryReport {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::api::RetryPipeline;
+    use crate::brokers::memory::MemoryBroker;
+
+    #[tokio::test]
+    async fn unreached_cluster_is_named_as_not_searched() {
+        let spec =
+            json!({"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}});
+        let pipeline = Some(RetryPipeline::new("orders", serde_json::from_value(spec).unwrap()).into());
+        let queue =
+            ReadableQueue { pipeline, ..ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned()) };
+        let broker = MemoryBroker::default();
+        let search = StorySearch {
+            query: StoryQuery { message_id: Some("4711".to_owned()), search: None },
+            queue: &queue,
+            broker: &broker,
+            cluster: None,
+            audit_stream: Err(AuditStreamGap::NoCluster),
+            directories: Vec::new(),
+            scan_limit: 100,
+            stop: &CancellationToken::new(),
+        };
+
+        let report = search.run(StoryEvidence::new(broker.capabilities())).await;
+
+        let gap = "the DlqReplays and their audit records (the cluster was not reached)";
+        assert!(report.not_searched.iter().any(|place| place == gap), "{report:?}");
+    }
+}

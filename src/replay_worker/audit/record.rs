@@ -189,9 +189,11 @@ fn json(value: &HeaderValue) -> Json {
 mod tests {
     use std::sync::Arc;
 
+    use redrive_replay::dead_letter::rewrite::header::ID;
     use redrive_replay::message::{Message, Properties};
 
     use super::*;
+    use crate::replay_worker::transfer::AuditedFields;
 
     fn about() -> AuditSubject {
         AuditSubject {
@@ -245,6 +247,15 @@ mod tests {
             })
         );
         assert!(record.is_about("shop", "r") && !record.is_about("other", "r"));
+    }
+
+    #[test]
+    fn record_names_the_replay_id_that_its_message_had() {
+        let mut message = Message::default();
+        message.properties.headers = Some([(ID.to_owned(), "earlier".into())].into());
+        let message = Arc::new(AuditedFields::default().extract(&message));
+        let record = AuditRecord::new(about(), &MovedMessage { message, ..entry(None) });
+        assert_eq!(record.previous_replay_id.as_deref(), Some("earlier"));
     }
 
     #[test]

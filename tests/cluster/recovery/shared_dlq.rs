@@ -41,6 +41,8 @@ async fn two_pipelines_recover_their_own_messages_while_the_replay_of_a_third_is
         world.edit(name, json!({"recovery": {"includeUnknownAge": true}})).await;
     }
 
+    let by_user = moved(&world.until_phase("manual", "Paused").await).unsigned_abs();
+    world.until_messages(&[(DLQ, 300 - by_user), ("orders.queue", by_user)]).await;
     for name in ["jobs", "mails"] {
         world
             .until(name, "has recovered", |pipeline| {
@@ -49,7 +51,6 @@ async fn two_pipelines_recover_their_own_messages_while_the_replay_of_a_third_is
             })
             .await;
     }
-    let by_user = moved(&world.until_phase("manual", "Paused").await).unsigned_abs();
-    world.until_messages(&[(DLQ, 300 - by_user), ("orders.queue", by_user)]).await;
+    assert_eq!(moved(&world.until_phase("manual", "Paused").await).unsigned_abs(), by_user);
     world.leave().await;
 }

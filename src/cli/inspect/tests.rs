@@ -109,7 +109,7 @@ fn many_variants_fit_one_screen_and_the_command_selects_only_the_first() {
 #[test]
 fn command_selects_kept_originals_only_if_its_line_has_nothing_else() {
     let original = message(&[("x-redrive-superseded", "true")], &json!({"id": 4711}));
-    let flag = "--header x-redrive-superseded=true";
+    let flag = "--header 'x-redrive-superseded=true'";
     for search in [None, Some("4711")] {
         let (text, _) = output(vec![original.clone()], true, search);
         assert!(text.contains(flag) && text.contains("1 kept original"), "{text}");

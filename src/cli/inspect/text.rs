@@ -160,7 +160,9 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
         paragraph(
             &mut out,
             "",
-            &format!("This includes {originals}, which a replay has already edited, moved or discarded."),
+            &format!(
+                "The count includes {originals}, which a replay has already edited, moved or discarded."
+            ),
         );
     }
     if let Some(note) = &commands.recovery_note {

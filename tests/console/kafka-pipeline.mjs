@@ -44,7 +44,7 @@ async function replayAsTeam(url, namespace) {
 /** Returns the answer of a search for records that have left the topic. */
 async function readStories(page, address) {
   await page.goto(address);
-  await see(page, "Searched:");
+  await link(page, "Search again").waitFor();
   return page.locator("#stories").innerText();
 }
 

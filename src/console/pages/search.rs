@@ -234,7 +234,7 @@ impl QueueSearch {
                 }
                 @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (gap.describe(SettingNames::Form(capabilities.kind), words)) "." } }
             }
-            @if others > 0 { p.notice.plain { (counted(others, words.message)) " in this " (words.queue) " belong to other " @if self.is_team { "or unknown " } (words.work_queues) ", and are not shown." } }
+            @if others > 0 { p.notice.plain { "Not shown: " (counted(others, words.message)) " of other " @if self.is_team { "or unknown " } (words.work_queues) " in this " (words.queue) "." } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }
             @for note in progress.index.iter().flat_map(|index| index.routes.notes(&index.queue.name)) {
                 p.notice.warn[note.is_warning].plain[!note.is_warning] { (note.message) "." }

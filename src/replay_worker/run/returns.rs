@@ -279,12 +279,9 @@ impl Worker {
 
     /// Another worker repeats the wait, unless the replay was cancelled.
     fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
-        match self.supervision.requested_end() {
-            Some(end) => {
-                WorkResult::Ended(ended_before_count(reached, &end, self.task.returns.causes().describe()))
-            }
-            None => WorkResult::Interrupted,
-        }
+        let Some(end) = self.supervision.requested_end() else { return WorkResult::Interrupted };
+        let ended = ended_before_count(reached, &end, self.task.returns.causes().describe());
+        WorkResult::Ended(with_exits(self.with_missing_evidence(ended), &self.unverified_exits()))
     }
 }
 

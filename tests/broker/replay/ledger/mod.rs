@@ -38,6 +38,13 @@ async fn changing_targets_lose_no_message_and_results_are_true(#[values(V43, V40
     scenarios.extend(TargetSetting::ALL.iter().copied().map(Scenario::healthy));
     scenarios
         .insert(0, Scenario { behaviour: Behaviour::Stalls, ..Scenario::healthy(TargetSetting::Expiring) });
+    // The consumer drops some messages, and the user interrupts the wait for the others.
+    scenarios.push(Scenario {
+        setting: TargetSetting::NoExchange,
+        behaviour: Behaviour::Rejects,
+        moment: Moment::Run,
+        change: Change::Behaviour(Behaviour::Stalls),
+    });
     let faults = &Mutex::new(Vec::new());
     let play = |scenario| {
         in_vhost(version, "ledger", async move |v| {

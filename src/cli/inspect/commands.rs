@@ -59,7 +59,7 @@ impl InspectCommands {
     }
 
     pub(super) fn replay_matches(&self, report: &InspectReport) -> SuggestedCommand {
-        let counts_all = |counts: &HashMap<String, u64>| counts.values().sum::<u64>() == report.shown();
+        let counts_all = |counts: &HashMap<String, u64>| counts_whole_report(counts, report);
         let selection = match self.groups.is_empty() {
             true => self.select_matches(report),
             false => self.replay.clone().with(self.groups.iter().map(|group| ("--message-group", group))),
@@ -69,8 +69,10 @@ impl InspectCommands {
 
     /// `None` for a retry queue.
     pub(super) fn discard_matches(&self, report: &InspectReport) -> Option<SuggestedCommand> {
+        let originals = self.originals_filter(|counts| counts_whole_report(counts, report));
+        let selection = self.select_matches(report).with(originals);
         (report.routes.role != RouteRole::Retry)
-            .then(|| self.with_reason(self.select_matches(report).with([("--to", "discard")])))
+            .then(|| self.with_reason(selection.with([("--to", "discard")])))
     }
 
     fn select_matches(&self, report: &InspectReport) -> SuggestedCommand {
@@ -145,6 +147,10 @@ impl InspectCommands {
     fn with_reason(&self, command: SuggestedCommand) -> SuggestedCommand {
         command.with(self.has_pipeline.then_some(("-j", "REASON")))
     }
+}
+
+fn counts_whole_report(counts: &HashMap<String, u64>, report: &InspectReport) -> bool {
+    counts.values().sum::<u64>() == report.shown()
 }
 
 fn counts_whole_row(counts: &HashMap<String, u64>, row: &CauseReport) -> bool {

@@ -109,6 +109,10 @@ fn totals(report: &InspectReport) -> String {
             &why.to_string(),
         );
     }
+    if !report.superseded.is_empty() {
+        let originals = counted(report.superseded.values().sum::<u64>(), "kept original");
+        let _ = writeln!(out, "{originals}, which a replay has already edited, moved or discarded");
+    }
     if report.with_other_ids > 0 {
         let _ = writeln!(out, "{} not shown: they have other ids", count(report.with_other_ids));
     }
@@ -154,16 +158,6 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
         out += "Bind a queue for the unroutable messages, and replay them with --to origin.\n";
     } else if is_unreported && !suggested.contains_key(&FrameworkColumn::ErrorMessage) {
         out += &reporting_advice(commands, report.capabilities);
-    }
-    if !report.superseded.is_empty() {
-        let originals = counted(report.superseded.values().sum::<u64>(), "kept original");
-        paragraph(
-            &mut out,
-            "",
-            &format!(
-                "The count includes {originals}, which a replay has already edited, moved or discarded."
-            ),
-        );
     }
     if let Some(note) = &commands.recovery_note {
         paragraph(&mut out, "", note);

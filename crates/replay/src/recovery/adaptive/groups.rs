@@ -97,6 +97,16 @@ impl MessageGroup {
         self.sent_at_success.min(self.ended.sent.saturating_sub(self.ended.failed))
     }
 
+    /// Whether a message of the open round has succeeded, although `unfinished` messages can still fail.
+    fn has_round_success(&self, unfinished: u64) -> bool {
+        self.round.failed + unfinished < self.round.sent
+    }
+
+    /// Whether the open round may be the group's first success.
+    fn has_open_test(&self) -> bool {
+        self.successes() == 0 && self.has_round_success(0)
+    }
+
     pub(super) fn state(&self) -> GroupState {
         let since_success = self.ended.sent - self.sent_at_success;
         match self.successes() {
@@ -253,7 +263,18 @@ impl MessageGroups {
 
     /// Whether the open round may be the first success of a group.
     pub(super) fn has_open_test(&self) -> bool {
-        self.all().any(|group| group.successes() == 0 && group.round.failed < group.round.sent)
+        self.all().any(MessageGroup::has_open_test)
+    }
+
+    /// Whether messages would stay in the queue only because the `unfinished` messages have no result yet.
+    pub(super) fn needs_results(&self, unfinished: u64) -> bool {
+        let has_success = self.successes() > 0 || self.all().any(|group| group.has_round_success(unfinished));
+        let is_given_up = |group: &MessageGroup| {
+            !group.waiting.is_empty() && group.ended.sent + group.round.sent >= TEST_MESSAGES
+        };
+        self.all()
+            .filter(|group| group.has_open_test() && !group.has_round_success(unfinished))
+            .any(|group| is_given_up(group) || (!has_success && self.waiting > 0))
     }
 
     /// The open round, without the groups that fail at any rate.
@@ -269,9 +290,9 @@ impl MessageGroups {
     /// Ends a round, of which up to `unfinished` messages can still fail.
     pub(super) fn end_round(&mut self, unfinished: u64) {
         for group in &mut self.groups {
-            let round = std::mem::take(&mut group.round);
-            group.ended += round;
-            if round.failed + unfinished < round.sent {
+            let has_success = group.has_round_success(unfinished);
+            group.ended += std::mem::take(&mut group.round);
+            if has_success {
                 group.sent_at_success = group.ended.sent;
             }
         }

@@ -302,7 +302,8 @@ impl AdaptivePace {
         let mut unfinished = Some(0);
         if outstanding > 0 && (needs_evidence || is_behind || is_overload) {
             unfinished = count_unfinished(target.finished, self.moved, outstanding)
-                .filter(|_| target.counts.depth.is_some() && waited >= STATISTICS_DELAY);
+                .filter(|_| target.counts.depth.is_some() && waited >= STATISTICS_DELAY)
+                .filter(|count| !self.groups.needs_results(*count));
         }
         match unfinished {
             None if waited < MAX_WAIT.saturating_add(self.failure_time.duration()) => return Some(next_read),

@@ -184,3 +184,36 @@ fn result_reports_only_tested_causes_as_failing(
     let text = RemainingCauses { tested, untested, has_results }.describe(true, false, Default::default());
     assert!(text.starts_with(beginning), "{text}");
 }
+
+/// Consumers finish the last four messages of each round after 30 seconds. Only the first message can fail.
+#[rstest]
+#[case::causes_with_few_messages(11, 2, false)]
+#[case::one_failure_among_the_tests(2, 7, true)]
+fn unfinished_test_messages_are_no_failures(
+    #[case] causes: u64,
+    #[case] messages_per_cause: u64,
+    #[case] has_failure: bool,
+) {
+    let mut queue = TestQueue::new(causes - 1, messages_per_cause);
+    let mut pace = recovery();
+    let (mut now, mut finished_at) = (Duration::ZERO, Duration::ZERO);
+    let mut returns = Vec::new();
+    loop {
+        queue.read(&mut pace, &returns, now);
+        let in_target = if now < finished_at { pace.moved.min(4) } else { 0 };
+        let counts = TargetCounts { depth: Some(in_target), ready: 0, delivered: 0 };
+        let certain = pace.moved - in_target;
+        let finished = FinishedMessages { certain, presumed: certain };
+        match pace.next_step(TargetSample { counts, held: 0, finished }, &LIMIT, now) {
+            AdaptiveStep::Wait(time) => now += time,
+            AdaptiveStep::Move(round) => {
+                let moved = queue.messages.extract_if(.., |one| round.messages.contains(&one.id));
+                returns.extend(moved.filter(|one| has_failure && one.id == 0));
+                now += pace.on_moved(round.messages.len() as u64, &LIMIT, now);
+                finished_at = now + Duration::from_secs(30);
+            }
+            AdaptiveStep::End { .. } => break,
+        }
+    }
+    assert_eq!(queue.messages.len(), 0, "{:?}", pace.remaining_causes());
+}

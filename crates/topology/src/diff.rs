@@ -122,7 +122,8 @@ pub fn diff(context: &ComparisonInput<'_>) -> Diff {
     });
     let undeleted = undeleted.filter(|name| context.observed.queues.contains_key(name)).collect();
     let mut inventory = ownership::after_deletions(context.inventory, context.observed);
-    let lost = unmarked::lost_markers(&inventory, context.observed, &context.pipeline.identity);
+    let mut lost = unmarked::lost_markers(&inventory, context.observed, &context.pipeline.identity);
+    lost.extend(unmarked::unwritten_markers(context.pipeline, context.facts, &inventory, context.observed));
     if inventory.contains_key(&unmarked::repair_key()) {
         inventory.to_mut().remove(&unmarked::repair_key());
     }

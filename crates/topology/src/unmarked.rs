@@ -3,9 +3,11 @@
 //! Either the marker was never written, and no client can have used the object yet ([`is_unfinished`]), or the marker
 //! was deleted, and the object is still the recorded one ([`lost_markers`]).
 
+use super::desired::holding_queues;
+use super::mismatch::queue_mismatches;
 use super::model::{Arg, Args, Binding, Destination, ObjectKey};
 use super::names::{OWNER_EXCHANGE, replaced_queue};
-use super::observed::Observed;
+use super::observed::{BrokerFacts, Observed};
 use super::ownership::{Inventory, MarkerOwnership, PipelineMarkers, RecordState, marker_ownership};
 use super::spec::Identity;
 use super::validate::Pipeline;
@@ -26,6 +28,27 @@ pub(crate) fn is_unfinished(
             // begun to declare.
             _ => !recorded.is_empty() && is_internal(object, pipeline, observed),
         }
+}
+
+/// The markers of holding queues whose declaration was interrupted before an edit changed their settings. Only a marked
+/// queue is recreated. A work queue that differs can be its application's, and a retry queue gets another name.
+pub(crate) fn unwritten_markers(
+    pipeline: &Pipeline,
+    facts: &BrokerFacts,
+    recorded: &Inventory,
+    observed: &Observed,
+) -> Vec<Binding> {
+    let markers = PipelineMarkers::new(&pipeline.identity);
+    let unwritten = holding_queues(pipeline, facts).into_iter().filter_map(|wanted| {
+        let object = Destination::Queue(wanted.name.clone());
+        let is_unwritten = recorded.get(&object.key())?.state == RecordState::Intended
+            && !queue_mismatches(&wanted, observed.queues.get(&wanted.name)?).is_empty()
+            && !observed.unavailable.contains(&wanted.name)
+            && !observed.leaderless.contains_key(&wanted.name)
+            && is_unused(&object, observed);
+        is_unwritten.then(|| markers.of(object, RecordState::Created))
+    });
+    unwritten.collect()
 }
 
 fn is_unused(object: &Destination, observed: &Observed) -> bool {

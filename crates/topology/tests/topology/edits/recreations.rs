@@ -140,6 +140,26 @@ fn dead_letter_queues_are_recreated_if_the_operator_is_killed_at_any_write() {
     }
 }
 
+/// A kill can leave a queue with the settings of one edit and without its marker, which the next edit finds.
+#[test]
+fn dead_letter_queues_follow_an_edit_that_arrives_after_a_kill() {
+    let before = with(&orders(), with_graves);
+    let first = checked(&with(&before, |spec| spec.dead_letter.kind = QueueType::Classic));
+    let next_edits: [Change; 2] = [|_| {}, |spec| spec.dead_letter.group_size = Some(3)];
+    for rounds in 0..8 {
+        let on_the_way = Bench::on_the_way(&before, &first, 0, rounds);
+        for writes in 1..=6 {
+            for edit in next_edits {
+                let next = checked(&with(&before, edit));
+                let mut bench = on_the_way.clone();
+                bench.round(&first, writes);
+                bench.finish(&next);
+                assert_as_new(&bench.lab, &next, &format!("{rounds} rounds and {writes} writes"));
+            }
+        }
+    }
+}
+
 /// The pipeline is Ready meanwhile, and publishers rely on that.
 #[test]
 fn renamed_exchange_routes_messages_throughout_the_recreation() {

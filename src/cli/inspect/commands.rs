@@ -53,7 +53,6 @@ impl InspectCommands {
         let command = (self.replay.clone())
             .with(ids.chunks(CAUSES_PER_FLAG).map(|ids| ("--cause", ids.join(","))))
             .with(expression.map(|expression| ("--expression", expression)))
-            .with(self.originals_filter(counts_all))
             .with(self.target(counts_all));
         self.with_reason(self.with_filters(command))
     }
@@ -64,13 +63,12 @@ impl InspectCommands {
             true => self.select_matches(report),
             false => self.replay.clone().with(self.groups.iter().map(|group| ("--message-group", group))),
         };
-        self.with_reason(selection.with(self.originals_filter(counts_all)).with(self.target(counts_all)))
+        self.with_reason(selection.with(self.originals_filter(report)).with(self.target(counts_all)))
     }
 
     /// `None` for a retry queue.
     pub(super) fn discard_matches(&self, report: &InspectReport) -> Option<SuggestedCommand> {
-        let originals = self.originals_filter(|counts| counts_whole_report(counts, report));
-        let selection = self.select_matches(report).with(originals);
+        let selection = self.select_matches(report).with(self.originals_filter(report));
         (report.routes.role != RouteRole::Retry)
             .then(|| self.with_reason(selection.with([("--to", "discard")])))
     }
@@ -111,16 +109,17 @@ impl InspectCommands {
         !reasons
             .iter()
             .filter_map(|why| self.without_target.get(why))
+            .chain([&self.superseded])
             .any(|counts| counts_whole_row(counts, row))
     }
 
-    /// The `--header` flag, only if all messages are kept originals: it would leave out the others.
-    fn originals_filter(
-        &self,
-        counts_all: impl Fn(&HashMap<String, u64>) -> bool,
-    ) -> Option<(&'static str, String)> {
-        (!self.superseded.is_empty() && counts_all(&self.superseded))
-            .then(|| ("--header", format!("{SUPERSEDED}=true")))
+    pub(super) fn has_only_originals(&self, report: &InspectReport) -> bool {
+        !self.superseded.is_empty() && counts_whole_report(&self.superseded, report)
+    }
+
+    /// The `--header` flag, only if all matches are kept originals: it would leave out the others.
+    fn originals_filter(&self, report: &InspectReport) -> Option<(&'static str, String)> {
+        self.has_only_originals(report).then(|| ("--header", format!("{SUPERSEDED}=true")))
     }
 
     /// The `--to` flag, only if no message has a known work queue: it would redirect those messages too.

@@ -107,12 +107,14 @@ fn many_variants_fit_one_screen_and_the_command_selects_only_the_first() {
 }
 
 #[test]
-fn command_selects_kept_originals_only_if_its_line_has_nothing_else() {
+fn only_a_search_that_finds_nothing_else_offers_to_replay_kept_originals() {
     let original = message(&[("x-redrive-superseded", "true")], &json!({"id": 4711}));
     let flag = "--header 'x-redrive-superseded=true'";
+    let (text, _) = output(vec![original.clone()], true, None);
+    assert!(text.contains("1 kept original") && !text.contains("redrive replay"), "{text}");
+    let (text, _) = output(vec![original.clone()], true, Some("4711"));
+    assert!(text.contains(flag) && text.contains("To replay it nevertheless:"), "{text}");
     for search in [None, Some("4711")] {
-        let (text, _) = output(vec![original.clone()], true, search);
-        assert!(text.contains(flag) && text.contains("1 kept original"), "{text}");
         let (text, _) = output(vec![original.clone(), message(&[], &json!({"id": 4711}))], true, search);
         assert!(!text.contains(flag) && text.contains("1 kept original"), "{text}");
     }

@@ -233,7 +233,8 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
         .map(|command| format!("To discard {them}:\n{}", command.to_block()))
         .unwrap_or_default();
     let replayed = if commands.groups.is_empty() { them } else { "the whole group of each match" };
-    format!("{out}\n{}To replay {replayed}:\n{replay}{discard}", not_searched(report))
+    let caveat = if commands.has_only_originals(report) { " nevertheless" } else { "" };
+    format!("{out}\n{}To replay {replayed}{caveat}:\n{replay}{discard}", not_searched(report))
 }
 
 /// The answer of a search whose matches have all left the queue.

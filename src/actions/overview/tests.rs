@@ -20,6 +20,7 @@ use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{Broker, BrokerError, OpenOptions};
 use crate::brokers::memory::MemoryBroker;
 use crate::brokers::rabbitmq::Endpoint;
+use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::SurveyCounter;
 
 const WAIT: Duration = Duration::from_secs(1);
@@ -192,6 +193,9 @@ async fn page_takes_over_the_reads_of_the_overview_until_it_is_closed() {
 
 #[tokio::test(start_paused = true)]
 async fn new_fault_comes_first_and_an_unchanged_queue_is_read_only_every_five_minutes() {
+    // The broker records whole seconds, so a failure at the end of one would seem a second older.
+    sleep(Duration::from_secs(1) - Duration::from_nanos(now().subsec_nanosecond().unsigned_abs().into()))
+        .await;
     let incident = Incident::new(&["orders", "payments"]);
     incident.fail("orders", "old", 8);
     let before = incident.watch(370).await;

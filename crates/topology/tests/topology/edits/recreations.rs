@@ -145,7 +145,8 @@ fn dead_letter_queues_are_recreated_if_the_operator_is_killed_at_any_write() {
 fn dead_letter_queues_follow_an_edit_that_arrives_after_a_kill() {
     let before = with(&orders(), with_graves);
     let first = checked(&with(&before, |spec| spec.dead_letter.kind = QueueType::Classic));
-    let next_edits: [Change; 2] = [|_| {}, |spec| spec.dead_letter.group_size = Some(3)];
+    let next_edits: [Change; 2] =
+        [|spec| spec.source.delivery_limit = Some(9), |spec| spec.dead_letter.group_size = Some(3)];
     for rounds in 0..8 {
         let on_the_way = Bench::on_the_way(&before, &first, 0, rounds);
         for writes in 1..=6 {

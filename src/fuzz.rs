@@ -18,7 +18,7 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "advisories" => redrive_replay::fuzz::advisories,
         "bodies" => rabbitmq::fuzz::bodies,
         #[cfg(feature = "kafka")]
-        "client-config" => client_config,
+        "client-config" => crate::brokers::kafka::config::fuzz::client_config,
         "duration" => duration,
         "envelopes" => redrive_replay::fuzz::envelopes,
         "event" => rabbitmq::fuzz::event,
@@ -27,30 +27,20 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "frameworks" => cli::fuzz::frameworks,
         "headers" => rabbitmq::fuzz::headers,
         #[cfg(feature = "kafka")]
+        "key-stores" => crate::brokers::kafka::config::fuzz::key_stores,
+        #[cfg(feature = "kafka")]
         "ledger" => crate::brokers::kafka::ledger::fuzz::ledger,
         "management" => rabbitmq::fuzz::management,
         "manifests" => cli::fuzz::manifests,
         "nats-headers" => redrive_replay::fuzz::nats_headers,
         "patches" => redrive_replay::fuzz::patches,
         "patterns" => redrive_replay::fuzz::patterns,
+        "payloads" => redrive_replay::fuzz::payloads,
         "record-headers" => redrive_replay::fuzz::record_headers,
+        "stories" => crate::actions::story::fuzz::stories,
         "traces" => redrive_replay::fuzz::traces,
         _ => return None,
     })
-}
-
-/// A replay worker reads from its Secret what the operator has read from Kafka's client configuration.
-#[cfg(feature = "kafka")]
-fn client_config(input: &[u8]) {
-    use crate::brokers::kafka::config::{KafkaEndpoint, SecretSource};
-
-    // In a Secret, no setting can make the parser open a file.
-    let data = [("client.properties".to_owned(), input.to_vec())].into();
-    if let Ok(endpoint) = KafkaEndpoint::from_secret(SecretSource::new(&data)) {
-        let again = KafkaEndpoint::from_secret(SecretSource::new(&endpoint.to_secret())).expect("a Secret");
-        assert_eq!(again.user(), endpoint.user());
-        assert_eq!(again, endpoint);
-    }
 }
 
 /// The parser accepts what the CRD's pattern accepts, and reads what it prints.
@@ -110,13 +100,16 @@ mod tests {
     #[case::expression("expression")]
     #[case::frameworks("frameworks")]
     #[case::headers("headers")]
+    #[cfg_attr(feature = "kafka", case::key_stores("key-stores"))]
     #[cfg_attr(feature = "kafka", case::ledger("ledger"))]
     #[case::management("management")]
     #[case::manifests("manifests")]
     #[case::nats_headers("nats-headers")]
     #[case::patches("patches")]
     #[case::patterns("patterns")]
+    #[case::payloads("payloads")]
     #[case::record_headers("record-headers")]
+    #[case::stories("stories")]
     #[case::traces("traces")]
     fn seeds_and_their_mutations_pass(#[case] name: &str) {
         let target = super::target(name).unwrap();

@@ -5,6 +5,8 @@
 mod audit;
 mod collector;
 mod files;
+#[cfg(any(test, fuzzing))]
+pub(crate) mod fuzz;
 mod queues;
 
 use std::collections::HashMap;

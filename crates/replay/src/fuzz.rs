@@ -5,6 +5,7 @@ use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::stack_trace;
 use crate::edit::JsonPatch;
+use crate::framework::FrameworkTable;
 use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::inspection::search::{SearchableText, TextSearch};
 use crate::inspection::story::{CopyPlace, MessageCopy};
@@ -13,6 +14,7 @@ use crate::message::body::{BodyFormat, DecodedBody, MAX_DECODED_BYTES};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, Properties};
 use crate::nats::format::{Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage};
+use crate::payload::{Payload, remove_custom_wrappers};
 use crate::sqs::format::{
     self as sqs, Arn, AttributeValue, MessageAttribute, NewMessage, ReceivedMessage, SendTarget,
 };
@@ -102,6 +104,26 @@ fn check_sqs_message(mut message: Message) {
         assert!(
             body.contains(&sent.body) && sent.size() <= target.max_bytes && !sent.attributes.contains_key("")
         );
+    }
+}
+
+/// A payload that is put back into its envelopes can be read again, with and without a user's own wrapper.
+pub fn payloads(input: &[u8]) {
+    let queue = Arn::parse("arn:aws:sqs:eu-west-1:111111111111:orders-dlq").expect("an ARN");
+    let body = String::from_utf8_lossy(input).into_owned();
+    let message = ReceivedMessage { body, ..ReceivedMessage::default() }.into_message(&queue);
+    for wrapper in [None, Some("/event")] {
+        let frameworks = FrameworkTable::default().with_payload(wrapper);
+        remove_custom_wrappers(&mut message.clone(), &frameworks);
+        let payload = Payload::open(&message, &frameworks);
+        payload.envelope_text();
+        payload.envelope_fields();
+        let Ok(content) = payload.content() else { continue };
+        let Some(body) = payload.rebuild(payload.innermost_layer(), content.bytes.to_vec()) else { continue };
+        let rebuilt = Message { body, ..message.clone() };
+        let again = Payload::open(&rebuilt, &frameworks);
+        assert!(again.envelope_names().eq(payload.envelope_names()));
+        assert_eq!(again.content().expect("a payload").bytes, content.bytes);
     }
 }
 

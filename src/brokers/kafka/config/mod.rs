@@ -6,6 +6,8 @@ mod certificates;
 mod endpoint;
 mod error;
 mod file;
+#[cfg(any(test, fuzzing))]
+pub(crate) mod fuzz;
 mod http;
 mod iam;
 mod jaas;

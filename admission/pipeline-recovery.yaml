@@ -1,5 +1,5 @@
-# Refuses to switch recovery on, or to loosen it, where replays need approval, unless the user has the floor exemption:
-# the verb guard on retrypipelines.
+# Refuses to switch recovery on, or to loosen it, where replays need approval, unless the user has the
+# guard verb on retrypipelines.
 #
 # Automatic replays need no approval and use no budget, so the rule is a standing approval. Replays need approval if
 # the pipeline's replayPolicy or the floor of its namespace says so (see pipeline-floor.yaml).
@@ -85,8 +85,8 @@ spec:
         || authorizer.group('redrive.dev').resource('retrypipelines').namespace(object.metadata.namespace)
         .name(object.metadata.name).check('guard').allowed()
       message: >-
-        replays need approval here, and spec.recovery replays without it: ask a user who has the floor exemption
-        (the RBAC verb guard on retrypipelines) to add or loosen the rule
+        replays need approval here, and spec.recovery replays without it: ask a user who has the guard verb
+        on retrypipelines to add or loosen the rule
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

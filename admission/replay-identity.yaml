@@ -73,7 +73,7 @@ spec:
       message: "you may not approve replays in this namespace: ask an administrator to bind the ClusterRole redrive-approver to you"
       messageExpression: >-
         variables.caller + ' may not approve replays in namespace ' + object.metadata.namespace
-        + ': ask a user who may, or let the role redrive-approver be bound to ' + variables.caller
+        + ': ask a user who may, or let the redrive-approver role be bound to ' + variables.caller
     - expression: >-
         request.operation != 'UPDATE' || !has(oldObject.spec.approval)
         || has(object.spec.approval) && object.spec.approval == oldObject.spec.approval

@@ -884,7 +884,7 @@ spec:
                     - message: 'write an http or https URL with {traceId} after the host, such as https://jaeger.example.com/trace/{traceId}: at most 2048 ASCII characters, without spaces or credentials'
                       rule: self.matches(r'^https?://[\[\]A-Za-z0-9._:-]+[/?#][!-~]*[{]traceId[}][!-~]*$')
                   visibleHeaders:
-                    description: Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and audit records don't contain them. The entry "*" stands for all headers; in the team console it needs the verb read-bodies.
+                    description: Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and audit records don't contain them. The entry "*" stands for all headers; in the team console it needs the read-bodies verb.
                     items:
                       maxLength: 127
                       minLength: 1
@@ -1764,7 +1764,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               deadLetters:
-                description: The causes of the dead letters, from the last survey. Absent if the queue is empty or is not surveyed.
+                description: The causes of the dead letters, from the last scan. Absent if the queue is empty or is not scanned.
                 properties:
                   causes:
                     description: The 10 largest causes, the largest first.
@@ -1797,7 +1797,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   depth:
-                    description: The depth of the queue that triggered the survey. The next survey follows when it changes.
+                    description: The depth of the queue that triggered the scan. The next scan follows when it changes.
                     format: int64
                     type: integer
                   errorTypes:
@@ -1821,7 +1821,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   frameworkHash:
-                    description: A hash of the frameworkHeaders with which the queue was read. The next survey also follows when they change.
+                    description: A hash of the frameworkHeaders with which the queue was read. The next scan also follows when they change.
                     maxLength: 64
                     type: string
                   incomplete:

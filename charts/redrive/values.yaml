@@ -51,13 +51,13 @@ watchNamespaces: []
 clusterId: ""
 # How often the operator compares each pipeline with its broker.
 pollInterval: 60s
-# The share of each broker's time that polls and surveys may take, in percent. Above this limit they run less often. 100 disables the limit.
+# The share of each broker's time that polls and scans may take, in percent. Above this limit they run less often. 100 disables the limit.
 brokerTimePercent: 5
 # How long a deletion waits for a broker or a Secret that can't be reached. The operator then removes the finalizer, and lists the objects left on the broker in an event.
 releaseAfter: 10m
 # How long a queue may hold dead letters without passing one on, before the pipeline reports DeadLettersStuck.
 stuckAfter: 5m
-# The minimum time between two surveys of a dead-letter queue, which report the causes of its messages. 0s disables all surveys.
+# The minimum time between two scans of a dead-letter queue, which report the causes of its messages. 0s disables these scans.
 surveyInterval: 5m
 # Allow brokers at loopback, link-local, metadata and API server addresses. For development only: every user who may write a Secret can then reach these addresses through the operator.
 allowLocalBrokers: false

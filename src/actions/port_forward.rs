@@ -32,7 +32,7 @@ use crate::brokers::rabbitmq::{Endpoint, Management};
 const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 const USE_AMQP_FLAG: &str = "use --amqp. Without that flag Redrive assumes the standard port if the broker is behind \
-    a proxy, or if the broker user lacks the tag monitoring";
+    a proxy, or if the broker user lacks the monitoring tag";
 
 /// A broker that this machine reaches directly or through forwarded ports. Dropping it stops the forwarding.
 pub(crate) struct ReachedBroker {

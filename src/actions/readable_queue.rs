@@ -32,7 +32,7 @@ const SILENT_WAIT: Duration = Duration::from_secs(2);
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) const ASK_FOR_BODIES: &str =
-    "ask for the role redrive-body-reader, which has the verb read-bodies";
+    "ask for the redrive-body-reader role, which has the read-bodies verb";
 
 /// Why a queue of a pipeline can't be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -48,7 +48,7 @@ pub(super) struct ControllerArguments {
     #[arg(long, env = "REDRIVE_ALLOW_LOCAL_BROKERS", value_parser = FalseyValueParser::new())]
     allow_local_brokers: bool,
 
-    /// Ignore the annotation redrive.dev/grants: every namespace that a RabbitmqCluster lists in
+    /// Ignore the redrive.dev/grants annotation: every namespace that a RabbitmqCluster lists in
     /// rabbitmq.com/topology-allowed-namespaces may use the whole cluster, as with the topology
     /// operator.
     #[arg(long, env = "REDRIVE_CLUSTER_WIDE_RIGHTS", value_parser = FalseyValueParser::new())]
@@ -58,12 +58,12 @@ pub(super) struct ControllerArguments {
     #[arg(long, value_name = "DURATION", env = "REDRIVE_POLL_INTERVAL", default_value = "60s", value_parser = poll_interval)]
     poll_interval: Duration,
 
-    /// The share of each broker's time that polls and surveys may take, in percent. Above this limit they run
+    /// The share of each broker's time that polls and scans may take, in percent. Above this limit they run
     /// less often. 100 disables the limit.
     #[arg(long, value_name = "PERCENT", env = "REDRIVE_BROKER_TIME_PERCENT", default_value_t = BROKER_TIME_PERCENT, value_parser = clap::value_parser!(u32).range(1..=100))]
     broker_time_percent: u32,
 
-    /// The minimum time between two surveys of a dead-letter queue; 0s disables all surveys.
+    /// The minimum time between two scans of a dead-letter queue; 0s disables these scans.
     #[arg(long, value_name = "DURATION", env = "REDRIVE_SURVEY_INTERVAL", default_value = "5m", value_parser = survey_interval)]
     survey_interval: std::time::Duration,
 

@@ -112,7 +112,7 @@ fn describe_remedy(limit: &DeliveryLimit, has_fixed_operator_policies: bool) -> 
         ),
         None => SHOVEL_REMEDY.to_owned(),
     };
-    let remedy = format!("A user with the tag policymaker can {by_policymaker}");
+    let remedy = format!("A user with the policymaker tag can {by_policymaker}");
     if has_fixed_operator_policies {
         remedy
     } else {

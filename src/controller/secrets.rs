@@ -33,7 +33,7 @@ pub(crate) enum SecretError {
         source: InvalidConnection,
     },
     /// The operator lacks the permission to read the Secret.
-    #[error("the operator may not read the Secret {0:?}: bind the role redrive-operator to its account")]
+    #[error("the operator may not read the Secret {0:?}: bind the redrive-operator role to its account")]
     Forbidden(String),
     /// The request to the API server failed.
     #[error("the Secret {name:?} can't be read")]

@@ -25,7 +25,7 @@ pub struct OperatorSettings {
     pub cluster_wide_rights: bool,
     /// The interval at which a vhost is compared with the specs of its pipelines.
     pub poll_interval: Duration,
-    /// The share of each broker's time that polls and surveys may take; 100 is no limit.
+    /// The share of each broker's time that polls and scans may take; 100 is no limit.
     pub broker_time_percent: u32,
     /// The time between the two checks that prove a queue empty. It has no flag: with less than the default, the
     /// broker's totals may be too old to show a message in flight.
@@ -35,7 +35,7 @@ pub struct OperatorSettings {
     /// The time for which a queue may hold pending dead letters, without any leaving, before they are reported as
     /// stuck.
     pub stuck_after: Duration,
-    /// The minimum time between two surveys of a DLQ; zero switches all surveys off.
+    /// The minimum time between two scans of a DLQ; zero switches all surveys off.
     pub survey_interval: Duration,
     /// How broker events are read.
     pub events: EventSettings,

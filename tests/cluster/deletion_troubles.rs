@@ -288,7 +288,7 @@ async fn finalizer_is_kept_until_the_operator_may_read_the_secret_again() {
         case.world.delete("orders").await;
         case.world.start();
         let why =
-            "the operator may not read the Secret \"rabbit-connection\": bind the role redrive-operator";
+            "the operator may not read the Secret \"rabbit-connection\": bind the redrive-operator role";
         case.world
             .until("orders", "says what it lacks", |told| message(told, "Ready").starts_with(why))
             .await;

@@ -138,7 +138,7 @@ async fn missing_role_for_clusters_is_reported() {
     world.create(world.on_cluster(&owner, "orders", json!({}))).await;
     let told = world
         .until("orders", "misses the role", |pipeline| {
-            message(pipeline, "Ready").contains("bind the role redrive-operator-clusters")
+            message(pipeline, "Ready").contains("bind the redrive-operator-clusters role")
         })
         .await;
     assert_eq!(verdict(&told, "Stalled"), "False Progressing");

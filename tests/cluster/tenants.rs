@@ -44,7 +44,7 @@ async fn cluster_in_another_namespace_must_allow_the_pipelines_namespace() {
     let refused = world.until_reason("orders", "NamespaceNotAllowed").await;
     let told = message(&refused, "Ready");
     let wanted = format!(
-        "does not allow the namespace {:?}: ask its owner to add the namespace to the annotation {ALLOWED}",
+        "does not allow the namespace {:?}: ask its owner to add the namespace to the {ALLOWED} annotation",
         world.namespace
     );
     assert!(told.contains(&wanted), "{told}");
@@ -78,7 +78,7 @@ async fn withdrawn_grant_stops_all_writes_until_it_is_restored() {
     let refused = world.until_reason("orders", "NamespaceNotAllowed").await;
     let told = message(&refused, "Ready");
     let remedy = format!("{}={}:orders.exchange+orders.queue", world.namespace, world.vhost);
-    assert!(told.contains(&format!("ask its owner to add {remedy:?} to the annotation {GRANTS}")), "{told}");
+    assert!(told.contains(&format!("ask its owner to add {remedy:?} to the {GRANTS} annotation")), "{told}");
     world.proxy.forget();
     world.broker.delete(&["queues", &world.vhost, "orders.queue.retry.0"]).await;
     world.writes_nothing("without a grant nothing is repaired", Duration::from_secs(4)).await;

@@ -20,7 +20,7 @@ async function readRecord(page) {
 
 async function replayAsTeam(url, namespace) {
   const inspector = await signIn(url, "ivan", `${namespace}-inspectors`);
-  assert.doesNotMatch(await readRecord(inspector), /order-0/, "keys and values need the verb read-bodies");
+  assert.doesNotMatch(await readRecord(inspector), /order-0/, "keys and values need the read-bodies verb");
   await inspector.close();
   const page = await signIn(url, "ann", `${namespace}-oncall`);
   await see(page, /^live$/);

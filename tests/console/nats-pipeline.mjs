@@ -21,7 +21,7 @@ export async function natsPipeline(binary, namespace, secret) {
   const groups = Object.keys(VERBS).map((name) => `${namespace}-${name}`);
   await withTeamConsole(binary, { groups, secrets: { [namespace]: [secret] }, allowLocalBrokers: true }, async (url) => {
     const inspector = await signIn(url, "ivan", `${namespace}-inspectors`);
-    assert.doesNotMatch(await readMessage(inspector), /order-0/, "bodies need the verb read-bodies");
+    assert.doesNotMatch(await readMessage(inspector), /order-0/, "bodies need the read-bodies verb");
     await inspector.close();
 
     const page = await signIn(url, "ann", `${namespace}-oncall`);

@@ -142,11 +142,11 @@ async function cachedScansKeepRightsApart() {
   await reader.until(`${PIPELINES}/bills`, "bill-body", ["order-id", "unknown-id", "Reading:"]);
   await inspector.until(ORDERS, "4 messages read");
   await inspector.get(ORDERS, "inner-error", BODIES);
-  await inspector.get(`${PIPELINES}/bills`, "the verb inspect", MESSAGES);
+  await inspector.get(`${PIPELINES}/bills`, "the inspect verb", MESSAGES);
   for (const link of [...links, `${ORDERS}/edit?fingerprint=${links[0].split("/").at(-1)}`]) {
     await reader.get(link, "-body", FOREIGN);
     await inspector.get(link, "read-bodies", BODIES);
-    await viewer.get(link, "the verb inspect", [...MESSAGES, "Read again", "Export"]);
+    await viewer.get(link, "the inspect verb", [...MESSAGES, "Read again", "Export"]);
     await outsider.get(link, "otto@example.com cannot get", MESSAGES);
   }
   await inspector.get(`${ORDERS}?text=order-body`, "No message matches");
@@ -247,7 +247,7 @@ async function editIsApprovedByAnotherUser() {
   const replay = `${REPLAYS}/fix`;
   await reader.post(`${ORDERS}/replay`, request("fix", PATCH), 303);
   await reader.until(replay, "order-body");
-  await viewer.get(replay, "the verb inspect", BODIES);
+  await viewer.get(replay, "the inspect verb", BODIES);
   await inspector.get(replay, "read-bodies", BODIES);
   const approval = approvalOf(await inspector.until(replay, "Approve this plan"));
   await reader.post(`${replay}/approve`, approval, 403);
@@ -300,9 +300,9 @@ async function revokedRightEndsAccessToCaches() {
   await reader.until(ORDERS, "inner-body");
   await reader.get(`${REPLAYS}/fix`, "order-body");
   kubectl(["delete", "rolebinding", "readers"]);
-  await reader.until(ORDERS, "the verb inspect", MESSAGES);
+  await reader.until(ORDERS, "the inspect verb", MESSAGES);
   await reader.get("/", ORDERS, [LIVE]);
-  await reader.get(`${REPLAYS}/fix`, "the verb inspect", BODIES);
+  await reader.get(`${REPLAYS}/fix`, "the inspect verb", BODIES);
   await reader.post(`${ORDERS}/export`, {}, 403);
 }
 

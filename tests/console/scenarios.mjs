@@ -40,6 +40,8 @@ async function incident(requesterAddress, approverAddress) {
   const page = await open(requesterAddress);
   let clicks = 0;
   const click = (target) => target.click().then(() => clicks++);
+  await see(page, "duplicate key value");
+  await check(page, "overview");
   await click(link(page, /^orders$/));
   await see(page, "2,000 messages read");
   await see(page, "User requester@example.com");
@@ -61,7 +63,7 @@ async function incident(requesterAddress, approverAddress) {
 
   const approver = await open(approverAddress);
   await see(approver, "orders are idempotent since 4.2.1");
-  await check(approver, "overview");
+  await check(approver, "overview-without-broker");
   await click(link(approver, /^orders-\d+/));
   await see(approver, "320 of 2,000 messages");
   await check(approver, "approval");
@@ -274,7 +276,7 @@ async function withoutRights(address, replay) {
   const page = await open(address, { javaScriptEnabled: false });
   await link(page, /^orders$/).click();
   await see(page, 'cannot get resource "secrets"');
-  await see(page, "you need the role redrive-requester");
+  await see(page, "you need the redrive-requester role");
   assert.ok(await button(page, "Replay…").isDisabled());
   await page.locator(".card", { hasText: "Open replays" }).locator(`a[href="${replay}"]`).click();
   await see(page, "7 of 7 messages");

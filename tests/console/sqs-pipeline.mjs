@@ -58,7 +58,7 @@ export async function sqsPipeline(binary, namespace, role, requestsUrl, id) {
     await check(page, "sqs-team-pipeline");
 
     const inspector = await openPipeline(url, "ivan", "inspectors");
-    assert.doesNotMatch(await readMessage(inspector, id), /order-0/, "bodies need the verb read-bodies");
+    assert.doesNotMatch(await readMessage(inspector, id), /order-0/, "bodies need the read-bodies verb");
     await inspector.close();
     await replay(page);
   });

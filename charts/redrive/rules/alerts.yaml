@@ -99,7 +99,7 @@ groups:
           top_cause: *top_cause
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqgrowing
 
-      # The age of the oldest dead letter, with the labels of its queue. Without a survey, the time for
+      # The age of the oldest dead letter, with the labels of its queue. Without a scan, the time for
       # which the queue has not been empty.
       - alert: RedriveDlqNotEmpty
         expr: |

@@ -129,7 +129,7 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_incompatible: bool,
 
-    /// The exits of the target through which messages may be lost. The replay neither waits nor is refused for them.
+    /// The risks of loss in the target that you accept. The replay neither waits nor is refused for them.
     /// Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 5), extend("x-kubernetes-list-type" = "set"))]

@@ -428,11 +428,11 @@ pub struct ReplayProgress {
     /// Whether an adaptive replay has seen a message return without Redrive's headers, which count its replays.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub headers_dropped: bool,
-    /// The exits of the target through which moved messages may have left unseen.
+    /// The ways in which the target may have lost moved messages unseen.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4), inner(length(max = 1_024)), extend("x-kubernetes-list-type" = "atomic"))]
     pub unverified_exits: Vec<String>,
-    /// An exit that began to drop messages after the first one had moved.
+    /// Why the target began to drop messages after the first one had moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub dropping_exit: Option<String>,

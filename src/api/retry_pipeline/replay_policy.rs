@@ -94,8 +94,8 @@ pub struct ReplayPolicy {
     pub string_headers: bool,
 
     /// Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and
-    /// audit records don't contain them. The entry "*" stands for all headers; in the team console it needs the verb
-    /// read-bodies.
+    /// audit records don't contain them. The entry "*" stands for all headers; in the team console it needs the
+    /// read-bodies verb.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 32),

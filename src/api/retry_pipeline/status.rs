@@ -114,7 +114,7 @@ pub struct RetryPipelineStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters_counted: Option<Time>,
 
-    /// The causes of the dead letters, from the last survey. Absent if the queue is empty or is not surveyed.
+    /// The causes of the dead letters, from the last scan. Absent if the queue is empty or is not scanned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters: Option<DeadLetterSurvey>,
 

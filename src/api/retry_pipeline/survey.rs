@@ -13,9 +13,9 @@ pub struct DeadLetterSurvey {
     /// When the operator read the queue, or decided not to.
     #[schemars(schema_with = "schema::moment")]
     pub surveyed: Time,
-    /// The depth of the queue that triggered the survey. The next survey follows when it changes.
+    /// The depth of the queue that triggered the scan. The next scan follows when it changes.
     pub depth: i64,
-    /// A hash of the frameworkHeaders with which the queue was read. The next survey also follows when they change.
+    /// A hash of the frameworkHeaders with which the queue was read. The next scan also follows when they change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub framework_hash: Option<String>,

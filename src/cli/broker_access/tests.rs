@@ -93,7 +93,7 @@ fn error_at_the_assumed_amqp_port_names_the_flag_and_the_missing_tag() {
         let error = BrokerError::Unreachable { address: address.to_owned(), why: "refused", source: None };
         broker.explain_scan(&error.into(), false)
     });
-    assert!(amqp.contains("use --amqp") && amqp.contains("tag monitoring"), "{amqp}");
+    assert!(amqp.contains("use --amqp") && amqp.contains("monitoring tag"), "{amqp}");
     assert!(!management.contains("--amqp"), "{management}");
 }
 

@@ -100,8 +100,8 @@ impl IntoResponse for PageError {
             ActionError::Forbidden(_) => (
                 StatusCode::FORBIDDEN,
                 "Not permitted",
-                "If your credentials have expired, log in and start the console again. Otherwise ask for the role \
-                 redrive-viewer to read, redrive-requester to replay, or redrive-approver to approve. If you have a \
+                "If your credentials have expired, log in and start the console again. Otherwise ask for the \
+                 redrive-viewer role to read, redrive-requester to replay, or redrive-approver to approve. If you have a \
                  role in another namespace, start the console with --namespace.",
             ),
             ActionError::NotFound(_) => {

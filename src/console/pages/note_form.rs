@@ -150,7 +150,7 @@ impl<'a> NotePage<'a> {
                     button.button.primary disabled[!self.may_write] { "Save" }
                     a.button href=(self.cause_address) { "Cancel" }
                     @if !self.may_write {
-                        span.muted { "To write notes you need the role redrive-inspector in this namespace." }
+                        span.muted { "To write notes you need the redrive-inspector role in this namespace." }
                     } @else if !form.seen.is_empty() { button.button.danger.last name="remove" value="true" { "Remove" } }
                 }
             }

@@ -67,7 +67,7 @@ impl<'a> ShownNotes<'a> {
             } }
             @match &self.read {
                 Some(Ok(_)) if !has_note && is_id(ids[0]) => { p.muted { a href=(self.address(ids[0], "/note")) { "Add a note or an owner" } } }
-                Some(Err(ActionError::Forbidden(_))) => { p.muted { "To read notes you need the role redrive-inspector in this namespace." } }
+                Some(Err(ActionError::Forbidden(_))) => { p.muted { "To read notes you need the redrive-inspector role in this namespace." } }
                 Some(Err(ActionError::NotFound(_))) => { p.muted { "Notes need the CRD causenotesets.redrive.dev, which this cluster lacks." } }
                 _ => { (self.failure()) }
             }

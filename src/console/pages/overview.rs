@@ -101,7 +101,7 @@ fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
     html! { section.card.empty {
         @if let Ok(user) = TeamUser::current() {
             h2 { "You can see no pipeline" }
-            p { "One of your groups (" (user.groups.join(", ")) ") needs the role redrive-viewer or redrive-inspector in the namespace of a pipeline." }
+            p { "One of your groups (" (user.groups.join(", ")) ") needs the redrive-viewer or redrive-inspector role in the namespace of a pipeline." }
             p.muted { "If it has that role, an administrator has to list the namespace in the chart value console.namespaces." }
         } @else if console.has_cluster() {
             h2 { "No pipelines yet" }

@@ -12,7 +12,7 @@ use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 /// The longest error in a table, in characters.
 pub(super) const MAX_ERROR: usize = 200;
 
-pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
+pub(super) const NO_REQUESTER: &str = "To replay you need the redrive-requester role in this namespace.";
 
 /// The current time, in seconds since 1970.
 pub(super) fn now() -> u64 {

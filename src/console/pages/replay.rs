@@ -31,7 +31,7 @@ use crate::console::team::MessageData;
 
 /// The maximum number of fingerprints in a link. More would make the URL too long.
 const MAX_LINKED_MESSAGES: usize = 200;
-const NO_APPROVER: &str = "To approve you need the role redrive-approver in this namespace.";
+const NO_APPROVER: &str = "To approve you need the redrive-approver role in this namespace.";
 const APPROVAL_IS_OFF: &str = "Approval in the team console is off, because a user with another name in the cluster \
     could approve their own request. An administrator turns it on with the chart value console.approvals.names.";
 

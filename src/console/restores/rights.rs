@@ -23,7 +23,7 @@ pub(in crate::console) async fn require_restorer(source: &QueueSource) -> Result
     let QueueSource::Pipeline { cluster, pipeline, access, .. } = source else { return Ok(()) };
     if matches!(access, QueueAccess::Local) {
         let may_replay = is_permitted(cluster, "create", None).await?;
-        return require(may_replay, "a restore needs the role redrive-requester in this namespace");
+        return require(may_replay, "a restore needs the redrive-requester role in this namespace");
     }
     require(
         pipeline.spec.broker.keeps_originals(),
@@ -32,7 +32,7 @@ pub(in crate::console) async fn require_restorer(source: &QueueSource) -> Result
     let has_verb = is_permitted_on::<RetryPipeline>(cluster, "restore", Some(&pipeline.name_any())).await?;
     require(
         has_verb,
-        "the requester of a restore needs the verb restore on retrypipelines: ask for the role redrive-restorer",
+        "the requester of a restore needs the restore verb on retrypipelines: ask for the redrive-restorer role",
     )?;
     let audit = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.audit);
     require(
@@ -71,7 +71,7 @@ pub(in crate::console) async fn require_confirmer(
         let is_other = user.account != requester.account && !user.name.eq_ignore_ascii_case(&requester.name);
         require(is_other, "another user must approve this restore: send them the address of this page")?;
         let may_approve = is_permitted(cluster, "approve", None).await?;
-        require(may_approve, "to approve a restore you need the role redrive-approver in this namespace")?;
+        require(may_approve, "to approve a restore you need the redrive-approver role in this namespace")?;
     }
     Ok(())
 }

@@ -24,7 +24,7 @@ const MAX_RECENT_READS: usize = 4_096;
 /// Why the team console does not read a pipeline's queue for a user.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ReadRefusal {
-    #[error("you need the verb {right} in the namespace {namespace}: ask for the role redrive-inspector")]
+    #[error("you need the {right} verb in the namespace {namespace}: ask for the redrive-inspector role")]
     MissingRight { right: &'static str, namespace: String },
     #[error(
         "the team console may not use the Secret {secret}: list it in the chart value console.secrets.{namespace}"

@@ -25,7 +25,7 @@ use crate::api::{DlqReplay, QueueDepth, RetryPipeline};
 const PARALLEL_NAMESPACES: usize = 8;
 /// The maximum number of a namespace's pipelines that are checked for a role with `resourceNames`.
 const MAX_NAMED_PIPELINES: usize = 10;
-const NO_INSPECTOR: &str = "live numbers need the role redrive-inspector in the namespace";
+const NO_INSPECTOR: &str = "live numbers need the redrive-inspector role in the namespace";
 
 /// The access to each pipeline, by UID.
 type PipelineAccess = HashMap<Option<String>, LiveAccess>;
@@ -56,7 +56,7 @@ impl TeamCluster {
         let mut overview =
             monitor.of_cluster(ClusterQuery { pipelines, replays, connector, access: &access }, wait).await;
         if hides_queues {
-            let hint = "To see queues without a pipeline here, you need the role redrive-inspector in all namespaces, \
+            let hint = "To see queues without a pipeline here, you need the redrive-inspector role in all namespaces, \
                         or the verb get on the connection Secrets.";
             overview.omissions.push(hint.to_owned());
         }

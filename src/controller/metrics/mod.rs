@@ -261,7 +261,7 @@ impl Families {
         let values = [
             (
                 "redrive_dead_letter_survey_timestamp_seconds",
-                "Time of the last survey",
+                "Time of the last scan",
                 Some(seconds(&survey.surveyed)),
             ),
             (

@@ -25,7 +25,7 @@ pub(super) fn outage(until: u64) -> String {
 
 pub(super) fn unknown(until: u64) -> String {
     format!(
-        "the result of the last test is unknown, because its messages have neither finished nor returned, so recovery \
+        "the result of the last test is unknown, because its messages have neither finished nor failed, so recovery \
          tests again at {}: check the consumers, and set recovery.failureTime if they delay failed messages",
         describe_time(until)
     )

@@ -145,7 +145,7 @@ async fn pass(object: &Arc<RetryPipeline>, context: &Context) -> Result<CleanupN
         return Ok(release(object, context, "deletionPolicy is Retain").await);
     }
     if object.annotations().get(RELEASE).is_some_and(|value| value == "true") {
-        return Ok(release(object, context, "the annotation redrive.dev/release is \"true\"").await);
+        return Ok(release(object, context, "the redrive.dev/release annotation is \"true\"").await);
     }
     if has_streams {
         return streams::pass(object, context).await;

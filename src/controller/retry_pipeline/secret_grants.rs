@@ -9,10 +9,10 @@ use crate::api::annotations::GRANTS;
 /// Why a namespace may not use a topic or queue with a Secret.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SecretGrantError {
-    #[error("the annotation {GRANTS} of the Secret {secret:?} grants nothing, because its entry {} is malformed: write NAMESPACE={scope}:PREFIX+PREFIX", .source.entry)]
+    #[error("the {GRANTS} annotation of the Secret {secret:?} grants nothing, because its entry {} is malformed: write NAMESPACE={scope}:PREFIX+PREFIX", .source.entry)]
     Malformed { secret: String, scope: String, source: Malformed },
     #[error(
-        "the Secret {secret:?} does not grant this namespace {names}: use granted {scope}, or ask its owner to add {remedy:?} to the annotation {GRANTS}"
+        "the Secret {secret:?} does not grant this namespace {names}: use granted {scope}, or ask its owner to add {remedy:?} to the {GRANTS} annotation"
     )]
     Missing { secret: String, names: String, scope: String, remedy: String },
 }

@@ -73,7 +73,7 @@ async fn check(pipeline: &RetryPipeline, context: &Context, shutdown: &Cancellat
                 matches!(error, ScanError::Cancelled | ScanError::Broker(BrokerError::InUse { .. }))
             };
             if let Some(error) = result.as_ref().err().filter(|error| is_postponed(error)) {
-                tracing::debug!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the survey is postponed");
+                tracing::debug!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the scan is postponed");
                 return context.survey_times.end(&uid, interval / 5);
             }
             context.survey_times.end(&uid, interval);
@@ -162,6 +162,6 @@ async fn write(pipeline: &RetryPipeline, survey: Option<DeadLetterSurvey>, conte
     let same_spec =
         json!({"op": "test", "path": "/metadata/generation", "value": pipeline.metadata.generation});
     if let Err(error) = patch_status(&context.client, pipeline, true, vec![same_spec, step], true).await {
-        tracing::info!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the survey can't be recorded");
+        tracing::info!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the scan can't be recorded");
     }
 }

@@ -137,7 +137,7 @@ pub(crate) enum ClusterError {
     },
     /// The operator lacks a read permission.
     #[error(
-        "the operator may not read {what} of the RabbitmqCluster {key}: bind the role redrive-operator-clusters"
+        "the operator may not read {what} of the RabbitmqCluster {key}: bind the redrive-operator-clusters role"
     )]
     Forbidden {
         key: ClusterName,
@@ -163,9 +163,9 @@ impl fmt::Display for Role {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::ConnectionUri => {
-                f.write_str("the annotation rabbitmq.com/operator-connection-uri (as uri)")
+                f.write_str("the rabbitmq.com/operator-connection-uri annotation (as uri)")
             }
-            Self::AmqpUri => f.write_str("the annotation redrive.dev/amqp-uri (as amqpUri)"),
+            Self::AmqpUri => f.write_str("the redrive.dev/amqp-uri annotation (as amqpUri)"),
             Self::PathPrefix => f.write_str("management.path_prefix (in the uri)"),
             Self::Secret(name) => write!(f, "the Secret {name:?}"),
         }

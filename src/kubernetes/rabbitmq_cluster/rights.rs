@@ -23,7 +23,7 @@ pub(crate) fn check_namespace(facts: &ClusterFacts, namespace: &str) -> Result<(
     }
     Err(ClusterError::NotAllowed(format!(
         "the RabbitmqCluster {} does not allow the namespace {namespace:?}: ask its owner to add the namespace \
-         to the annotation {TOPOLOGY_ALLOWED_NAMESPACES}",
+         to the {TOPOLOGY_ALLOWED_NAMESPACES} annotation",
         facts.key
     )))
 }
@@ -46,7 +46,7 @@ pub(crate) fn check_names(
     }
     let grants = Grants::parse(&facts.grants).map_err(|error| {
         ClusterError::NotAllowed(format!(
-            "the annotation {GRANTS} of the RabbitmqCluster {} is malformed and grants nothing: its {error}",
+            "the {GRANTS} annotation of the RabbitmqCluster {} is malformed and grants nothing: its {error}",
             facts.key
         ))
     })?;
@@ -62,7 +62,7 @@ fn sentence(facts: &ClusterFacts, namespace: &str, vhost: &str, missing: &Missin
     if missing.vhost {
         return format!(
             "the RabbitmqCluster {key} grants the namespace {namespace:?} nothing on the vhost {vhost:?}: ask its \
-             owner to add {remedy:?} to the annotation {GRANTS}, or a wider grant"
+             owner to add {remedy:?} to the {GRANTS} annotation, or a wider grant"
         );
     }
     let more = missing.uses.len().saturating_sub(NAMED);
@@ -72,7 +72,7 @@ fn sentence(facts: &ClusterFacts, namespace: &str, vhost: &str, missing: &Missin
     }
     format!(
         "the RabbitmqCluster {key} does not grant the namespace {namespace:?} on the vhost {vhost:?}: {}: use names \
-         that are granted, or ask its owner to add {remedy:?} to the annotation {GRANTS}",
+         that are granted, or ask its owner to add {remedy:?} to the {GRANTS} annotation",
         names.join(", ")
     )
 }

@@ -549,7 +549,7 @@ impl Driver {
         let finish = self.tasks.by_ref().any(async |finished| matches!(finished, FinishedTask::Scan(..)));
         if timeout(SCAN_END_TIMEOUT, finish).await.is_err() {
             tracing::warn!(
-                "the count of returned messages has not ended in time: the queue may be reordered"
+                "the count of messages that failed again has not ended in time: the queue may be reordered"
             );
         }
     }

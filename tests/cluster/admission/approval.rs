@@ -79,7 +79,7 @@ async fn changed_by_annotation_names_only_the_user_who_made_the_change() {
             json!({"metadata": {"annotations": annotations}, "spec": spec})
         };
         let sentence =
-            "the annotation redrive.dev/changed-by names another user or another change: leave it out";
+            "the redrive.dev/changed-by annotation names another user or another change: leave it out";
         // Generation 2 is another user's change, and generation 3 does not exist yet.
         for generation in [2, 3] {
             refused(requester.edit("orders", named(generation, "other", json!({}))).await, sentence);
@@ -115,8 +115,8 @@ async fn approval_needs_a_second_user_with_the_approver_role() {
     refused(
         other.approve("orders").await,
         &format!(
-            "other@example.com may not approve replays in namespace {}: ask a user who may, or let the role \
-             redrive-approver be bound to other@example.com",
+            "other@example.com may not approve replays in namespace {}: ask a user who may, or let the \
+             redrive-approver role be bound to other@example.com",
             place.namespace
         ),
     );

@@ -103,8 +103,8 @@ async fn approve_command_needs_a_plan_and_a_second_user() {
     refused(
         run(&other, &approve),
         &format!(
-            "other@example.com may not approve replays in namespace {}: ask a user who may, or let the role \
-             redrive-approver be bound to other@example.com",
+            "other@example.com may not approve replays in namespace {}: ask a user who may, or let the \
+             redrive-approver role be bound to other@example.com",
             place.namespace
         ),
     );

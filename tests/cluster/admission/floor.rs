@@ -17,14 +17,14 @@ type Row = (Value, Option<&'static str>);
 
 fn weaker(namespace: &str, todo: &str) -> String {
     format!(
-        "spec.replayPolicy is weaker than the floor of namespace {namespace}: {todo}; or ask a user who has \
-         the floor exemption (the RBAC verb guard on retrypipelines)"
+        "spec.replayPolicy is weaker than the minimum policy of namespace {namespace}: {todo}; or ask a user who has \
+         the guard verb on retrypipelines"
     )
 }
 
 fn unreadable(namespace: &str) -> String {
     format!(
-        "the annotation redrive.dev/replay-floor of namespace {namespace} can't be read, so no replayPolicy is \
+        "the redrive.dev/replay-floor annotation of namespace {namespace} can't be read, so no replayPolicy is \
          known to be strong enough: correct it, such as {FULL}"
     )
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::admission::place::{Place, pipeline};
 
-const REFUSAL: &str = "ask a user who has the floor exemption (the RBAC verb guard on retrypipelines) to add or loosen the rule";
+const REFUSAL: &str = "ask a user who has the guard verb on retrypipelines to add or loosen the rule";
 
 fn with_rule(name: &str, policy: &Value, rule: &Value) -> Value {
     let mut object = pipeline(name, policy);

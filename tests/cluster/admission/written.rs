@@ -129,7 +129,7 @@ async fn operator_may_write_finalizers_and_status_but_not_approve() {
     assert!(found.contains("requestedBy") && found.contains(&operator.name), "{found}");
     requester.create(&replay("second", json!({}))).await.unwrap();
     let expected = format!(
-        "{0} may not approve replays in namespace {1}: ask a user who may, or let the role redrive-approver be \
+        "{0} may not approve replays in namespace {1}: ask a user who may, or let the redrive-approver role be \
          bound to {0}",
         operator.name, place.namespace
     );

@@ -584,7 +584,7 @@ spec:
   validations:
   - expression: '!variables.changedBy.startsWith(variables.ofThisReplay) || object.spec
       != oldObject.spec && variables.changedBy == variables.ofThisChange'
-    message: 'the annotation redrive.dev/changed-by names another user or another change:
+    message: 'the redrive.dev/changed-by annotation names another user or another change:
       leave it out'
   variables:
   - expression: 'request.userInfo.username != ''redrive:console'' ? request.userInfo.username
@@ -660,8 +660,8 @@ spec:
     message: 'you may not approve replays in this namespace: ask an administrator to
       bind the ClusterRole redrive-approver to you'
     messageExpression: 'variables.caller + '' may not approve replays in namespace ''
-      + object.metadata.namespace + '': ask a user who may, or let the role redrive-approver
-      be bound to '' + variables.caller'
+      + object.metadata.namespace + '': ask a user who may, or let the redrive-approver
+      role be bound to '' + variables.caller'
   - expression: request.operation != 'UPDATE' || !has(oldObject.spec.approval) || has(object.spec.approval)
       && object.spec.approval == oldObject.spec.approval
     message: 'an approval never changes once set: set cancel, and create a new DlqReplay'

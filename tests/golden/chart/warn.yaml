@@ -194,16 +194,17 @@ spec:
       scope: '*'
   validations:
   - expression: variables.isReadable || variables.mayWeaken
-    message: 'the floor of this namespace can''t be read: correct the annotation redrive.dev/replay-floor'
-    messageExpression: '''the annotation redrive.dev/replay-floor of namespace '' +
+    message: 'the minimum policy of this namespace can''t be read: correct the redrive.dev/replay-floor
+      annotation'
+    messageExpression: '''the redrive.dev/replay-floor annotation of namespace '' +
       object.metadata.namespace + '' can\''t be read, so no replayPolicy is known to
       be strong enough: correct it, such as'' + '' requireApproval=true,messagesWithoutApproval=50,maxRate=200,allowedTargets=WorkQueue|Quarantine,allowBody=false,audit=Required'''
   - expression: '!variables.isReadable || size(variables.weaker) == 0 || variables.mayWeaken'
-    message: 'spec.replayPolicy is weaker than the floor of this namespace: see its
-      annotation redrive.dev/replay-floor'
-    messageExpression: '''spec.replayPolicy is weaker than the floor of namespace ''
-      + object.metadata.namespace + '': '' + variables.weaker.join('', '') + ''; or
-      ask a user who has the floor exemption (the RBAC verb guard on retrypipelines)'''
+    message: 'spec.replayPolicy is weaker than the minimum policy of this namespace:
+      see its redrive.dev/replay-floor annotation'
+    messageExpression: '''spec.replayPolicy is weaker than the minimum policy of namespace
+      '' + object.metadata.namespace + '': '' + variables.weaker.join('', '') + '';
+      or ask a user who has the guard verb on retrypipelines'''
   variables:
   - expression: '''requireApproval=true,maxRate=200,allowedTargets=WorkQueue|Quarantine'''
     name: clusterFloor
@@ -301,8 +302,7 @@ spec:
       variables.keepsPace || authorizer.group(''redrive.dev'').resource(''retrypipelines'').namespace(object.metadata.namespace)
       .name(object.metadata.name).check(''guard'').allowed()'
     message: 'replays need approval here, and spec.recovery replays without it: ask
-      a user who has the floor exemption (the RBAC verb guard on retrypipelines) to
-      add or loosen the rule'
+      a user who has the guard verb on retrypipelines to add or loosen the rule'
   variables:
   - expression: '''requireApproval=true,maxRate=200,allowedTargets=WorkQueue|Quarantine'''
     name: clusterFloor

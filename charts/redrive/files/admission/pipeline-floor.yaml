@@ -1,5 +1,5 @@
 # Refuses a pipeline whose replayPolicy is weaker than the floor of its namespace, unless the user has the
-# floor exemption: the verb guard on retrypipelines.
+# guard verb on retrypipelines.
 #
 # Without a floor, a user who may edit a pipeline could switch approval off, replay, and switch it on again.
 # The floor also applies to a pipeline that is deleted and created again.
@@ -108,17 +108,17 @@ spec:
         .name(object.metadata.name).check('guard').allowed()
   validations:
     - expression: variables.isReadable || variables.mayWeaken
-      message: "the floor of this namespace can't be read: correct the annotation redrive.dev/replay-floor"
+      message: "the minimum policy of this namespace can't be read: correct the redrive.dev/replay-floor annotation"
       messageExpression: >-
-        'the annotation redrive.dev/replay-floor of namespace ' + object.metadata.namespace
+        'the redrive.dev/replay-floor annotation of namespace ' + object.metadata.namespace
         + ' can\'t be read, so no replayPolicy is known to be strong enough: correct it, such as'
         + ' requireApproval=true,messagesWithoutApproval=50,maxRate=200,allowedTargets=WorkQueue|Quarantine,allowBody=false,audit=Required'
     - expression: "!variables.isReadable || size(variables.weaker) == 0 || variables.mayWeaken"
-      message: "spec.replayPolicy is weaker than the floor of this namespace: see its annotation redrive.dev/replay-floor"
+      message: "spec.replayPolicy is weaker than the minimum policy of this namespace: see its redrive.dev/replay-floor annotation"
       messageExpression: >-
-        'spec.replayPolicy is weaker than the floor of namespace ' + object.metadata.namespace + ': '
+        'spec.replayPolicy is weaker than the minimum policy of namespace ' + object.metadata.namespace + ': '
         + variables.weaker.join(', ')
-        + '; or ask a user who has the floor exemption (the RBAC verb guard on retrypipelines)'
+        + '; or ask a user who has the guard verb on retrypipelines'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -39,7 +39,7 @@ spec:
     - expression: >-
         !variables.changedBy.startsWith(variables.ofThisReplay)
         || object.spec != oldObject.spec && variables.changedBy == variables.ofThisChange
-      message: "the annotation redrive.dev/changed-by names another user or another change: leave it out"
+      message: "the redrive.dev/changed-by annotation names another user or another change: leave it out"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -101,7 +101,7 @@ rules:
     resources: [retrypipelines]
     verbs: [get, list, watch, create, update, patch, delete]
 ---
-# The floor exemption: writes pipelines with any replayPolicy and any recovery rule.
+# The guard verb: writes pipelines with any replayPolicy and any recovery rule.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

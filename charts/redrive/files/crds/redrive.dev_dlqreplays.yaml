@@ -93,7 +93,7 @@ spec:
             description: One run that moves dead letters. Everything but suspend, cancel, pace, guard and approval is immutable.
             properties:
               acceptLoss:
-                description: 'The exits of the target through which messages may be lost. The replay neither waits nor is refused for them. Default: none.'
+                description: 'The risks of loss in the target that you accept. The replay neither waits nor is refused for them. Default: none.'
                 items:
                   description: A way in which a replay can lose messages.
                   enum:
@@ -1344,7 +1344,7 @@ spec:
                     format: int64
                     type: integer
                   droppingExit:
-                    description: An exit that began to drop messages after the first one had moved.
+                    description: Why the target began to drop messages after the first one had moved.
                     maxLength: 1024
                     type: string
                   duplicatesPossible:
@@ -1542,7 +1542,7 @@ spec:
                     format: int64
                     type: integer
                   unverifiedExits:
-                    description: The exits of the target through which moved messages may have left unseen.
+                    description: The ways in which the target may have lost moved messages unseen.
                     items:
                       maxLength: 1024
                       type: string

@@ -48,7 +48,7 @@ impl TargetPermit {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnverifiedExits {
     pub causes: BTreeSet<String>,
-    /// An exit that began to drop messages after the first one had moved.
+    /// Why the target began to drop messages after the first one had moved.
     pub dropped: Option<String>,
 }
 

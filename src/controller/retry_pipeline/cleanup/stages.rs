@@ -160,7 +160,7 @@ fn not_empty(queues: &[(String, Option<i64>)], object: &RetryPipeline) -> String
             let value: String = value.chars().take(20).collect();
             format!("{RELEASE} is {value:?}, which has no effect: write \"true\"")
         }
-        None => format!("set the annotation {RELEASE} to \"true\""),
+        None => format!("set the {RELEASE} annotation to \"true\""),
     };
     let advice = format!(
         "consume the messages. To replay them, end the deletion and create the pipeline again. To end it and keep all \

@@ -39,7 +39,7 @@ pub(super) fn to_blocker(blockers: &[PreflightFinding]) -> Option<PollBlocker> {
     let reason = known.map_or(PipelineReason::Blocked, |(_, reason)| *reason);
     let mut texts = Vec::from_iter(blockers.iter().map(|blocker| blocker.message.clone()));
     if reason == PipelineReason::Conflict {
-        texts.push(format!("to take over another pipeline's streams, name it in the annotation {TAKE_OVER}"));
+        texts.push(format!("to take over another pipeline's streams, name it in the {TAKE_OVER} annotation"));
     }
     let message = listed(texts);
     (!blockers.is_empty()).then_some(PollBlocker::Undeclared { reason, message })

@@ -176,7 +176,7 @@ fn service_is_not_read_if_annotations_set_both_addresses() {
 #[case::uri_without_host(
     json!({"metadata": {"annotations": {"rabbitmq.com/operator-connection-uri": "http://"}}}),
     PipelineReason::BrokerUnreachable,
-    "the annotation rabbitmq.com/operator-connection-uri"
+    "the rabbitmq.com/operator-connection-uri annotation"
 )]
 #[case::uri_of_amqp(
     json!({"metadata": {"annotations": {"rabbitmq.com/operator-connection-uri": "amqp://rabbit"}}}),
@@ -186,7 +186,7 @@ fn service_is_not_read_if_annotations_set_both_addresses() {
 #[case::amqp_uri(
     json!({"metadata": {"annotations": {"redrive.dev/amqp-uri": "http://rabbit"}}}),
     PipelineReason::BrokerUnreachable,
-    "the annotation redrive.dev/amqp-uri"
+    "the redrive.dev/amqp-uri annotation"
 )]
 fn unusable_cluster_reports_its_reason_and_cause(
     #[case] patch: Value,

@@ -30,7 +30,7 @@ fn own_namespace_of_the_cluster_needs_no_grant() {
 fn other_namespace_must_be_allowed_and_have_a_grant() {
     let all = "shop=/shop";
     for (allowed, grants, namespace, text) in [
-        ("", all, "shop", "add the namespace to the annotation rabbitmq.com/topology-allowed-namespaces"),
+        ("", all, "shop", "add the namespace to the rabbitmq.com/topology-allowed-namespaces annotation"),
         ("billing", all, "shop", "does not allow the namespace \"shop\""),
         (
             "*",
@@ -45,7 +45,7 @@ fn other_namespace_must_be_allowed_and_have_a_grant() {
             "shop",
             "shop=/shop:orders.",
             "shop",
-            "add \"shop=/shop:events\" to the annotation redrive.dev/grants",
+            "add \"shop=/shop:events\" to the redrive.dev/grants annotation",
         ),
         ("shop", "billing=/b; shop", "shop", "is malformed and grants nothing: its entry 2 names no vhost"),
     ] {

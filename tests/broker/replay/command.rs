@@ -6,17 +6,19 @@ use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+use futures::StreamExt as _;
 use lapin::BasicProperties;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::topology::model::QueueType::{Classic, Quorum};
 use redrive_testkit::authority::Authority;
+use redrive_testkit::terminal::{assert_brief, on_screen};
 use redrive_testkit::tls_listener::{Listener, Protocol, Shows};
 use rstest::rstest;
 use serde_json::Value;
 use tokio::signal::unix;
 
-use crate::command::{Ended, keep_files_in, redrive};
+use crate::command::{Ended, feed, keep_files_in, redrive};
 use crate::replay_queues::{DLQ, WORK, deliveries, empty, fill, queues};
 use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, eventually, in_vhost};
@@ -355,6 +357,35 @@ async fn replay_moves_messages_over_tls(#[values(V43, V40)] version: Version) {
         let Ended { code, out, err } = replay.output().unwrap().into();
         assert_eq!(code, 0, "{out}{err}");
         assert_eq!((empty(&v, WORK).await, audited_ids(&v)), (vec![0, 1, 2], [0, 1, 2].into()));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ordinary_replay_asks_once_in_few_words() {
+    in_vhost(V43, "direct-brief", async |v| {
+        v.queue(DLQ, Classic, []).await;
+        v.bind("amq.fanout", DLQ, "", []).await;
+        v.queue(WORK, Classic, [("x-dead-letter-exchange", "amq.fanout".into())]).await;
+        fill(&v, WORK, 2).await;
+        for count in 1..=2 {
+            v.reject(WORK).await;
+            v.wait_ready(DLQ, count).await;
+        }
+        let consumer =
+            v.channel.basic_consume(WORK.into(), "".into(), Default::default(), Default::default());
+        let handled = tokio::spawn(consumer.await.unwrap().for_each(async |delivery| {
+            delivery.unwrap().ack(Default::default()).await.unwrap();
+        }));
+        let is_listed = async || v.management.consumers_of(&v.name, WORK).await.unwrap().unwrap().len() == 1;
+        eventually("the statistics list the consumer", is_listed).await;
+
+        let Ended { code, out, .. } = feed(&mut on_screen(&command(&v, "replay")), "y\n").into();
+
+        assert_eq!(code, 0, "{out}");
+        assert_brief(&out);
+        handled.abort();
+        fs::remove_dir_all(directory(&v)).unwrap();
     })
     .await;
 }

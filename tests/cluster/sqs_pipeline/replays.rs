@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use redrive_testkit::sqs::{Effect, Injection, TestMessage};
+use redrive_testkit::terminal::assert_brief;
 use serde_json::json;
 
 use super::scene::{DLQ, QUEUE, SqsScene, with_secret, without_wait};
 use crate::inspect::run;
 use crate::kafka_replays::scene::numbered;
+use crate::replay_batch::on_terminal;
 use crate::support::replays::{moved, text_of};
 use crate::support::worker::Run;
 
@@ -128,5 +130,17 @@ async fn worker_with_a_secret_moves_a_whole_fifo_group_and_logs_each_message() {
     assert_eq!(Vec::from_iter(sqs.take("work.fifo").await.into_iter().map(|message| message.body)), bodies);
     assert_eq!(run.recorded(), BTreeSet::from_iter(ids));
     assert_eq!(scene.take("dead.fifo").await, ["other"]);
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn ordinary_replay_asks_once_in_few_words() {
+    let mut scene = SqsScene::new("sqs-brief").await;
+    scene.fail(QUEUE, &numbered("order", 5)).await;
+    scene.start(json!({"replayPolicy": {"preset": "OnCall"}})).await;
+    let _consumer = scene.sqs.consume(QUEUE, |_| true);
+    let (code, screen) = on_terminal(&scene.world, "replay orders -j fixed-in-4.2.1", "y\n").await;
+    assert_eq!(code, 0, "{screen}");
+    assert_brief(&screen);
     scene.world.leave().await;
 }

@@ -70,7 +70,10 @@ impl OnCallReport {
     }
 
     pub(super) fn outcome(&self) -> CommandOutcome {
-        if self.missing_originals_queue.is_some() { CommandOutcome::Changes } else { CommandOutcome::Nothing }
+        match self.missing_originals_queue.is_some() || self.originals_queue_error.is_some() {
+            true => CommandOutcome::Changes,
+            false => CommandOutcome::Nothing,
+        }
     }
 
     pub(super) fn write(&self, out: &mut String) {
@@ -153,6 +156,7 @@ mod tests {
             let mut text = String::new();
             report.write(&mut text);
             assert!(text.contains(finding), "{text}");
+            assert!(matches!(report.outcome(), CommandOutcome::Changes), "{text}");
             assert!(!report.allowed_jobs.contains(&"edit") && report.allowed_jobs.contains(&"replay"));
         }
     }

@@ -69,8 +69,8 @@ async fn invalid_cluster_annotation_is_reported() {
         (uri, json!("amqp://rabbit"), "BrokerUnreachable", "is an AMQP address"),
         (amqp, json!("http://rabbit"), "BrokerUnreachable", amqp),
         (amqp, json!("rabbit:5672"), "BrokerUnreachable", amqp),
-        (list, json!("shop;billing"), "NamespaceNotAllowed", "add the namespace to the annotation"),
-        (list, json!(""), "NamespaceNotAllowed", "add the namespace to the annotation"),
+        (list, json!("shop;billing"), "NamespaceNotAllowed", "ask its owner to add the namespace"),
+        (list, json!(""), "NamespaceNotAllowed", "ask its owner to add the namespace"),
         (grants, json!("everything"), "NamespaceNotAllowed", "its entry 1 names no vhost"),
         (
             grants,

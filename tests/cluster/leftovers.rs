@@ -34,7 +34,7 @@ async fn release_annotation_removes_the_finalizer_and_keeps_all_objects() {
     world.until_reason_of_deletion("QueueNotEmpty").await;
     world.patch("orders", json!({"metadata": {"annotations": {"redrive.dev/release": "true"}}})).await;
     world.until_gone("orders").await;
-    let event = world.until_event("orders", "redrive.dev/release is \"true\"").await;
+    let event = world.until_event("orders", "redrive.dev/release annotation is \"true\"").await;
     assert!(event.starts_with("Warning Orphaned"), "{event}");
     assert_eq!(world.broker.contents(&world.vhost).await, contents);
     world.leave().await;

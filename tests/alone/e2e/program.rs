@@ -22,4 +22,5 @@ fn release_binary_is_static_and_embeds_its_dependency_list(#[case] arch: &str, #
     let has = |section: &str| program.windows(section.len()).any(|part| part == section.as_bytes());
     assert!(has(".dep-v0"), "cargo audit can't read its dependencies");
     assert!(!has(".interp"), "it asks for a loader of libraries");
+    assert!(!has(".symtab"), "it is not stripped");
 }

@@ -24,8 +24,10 @@ const MAX_RECENT_READS: usize = 4_096;
 /// Why the team console does not read a pipeline's queue for a user.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ReadRefusal {
-    #[error("you need the {right} verb in the namespace {namespace}: ask for the redrive-inspector role")]
-    MissingRight { right: &'static str, namespace: String },
+    #[error(
+        "you need the {verb} verb on {resource} in the namespace {namespace}: ask for the redrive-inspector role"
+    )]
+    MissingRight { verb: &'static str, resource: &'static str, namespace: String },
     #[error(
         "the team console may not use the Secret {secret}: list it in the chart value console.secrets.{namespace}"
     )]
@@ -114,10 +116,14 @@ impl QueueAccess {
             is_permitted(&cluster, "list", None),
             has_verb("read-bodies")
         )?;
-        let missing = |right| ReadRefusal::MissingRight { right, namespace: cluster.namespace.clone() };
+        let missing = |verb, resource| ReadRefusal::MissingRight {
+            verb,
+            resource,
+            namespace: cluster.namespace.clone(),
+        };
         let grant = match rights {
-            (false, ..) => Err(missing("inspect on retrypipelines")),
-            (_, false, _) => Err(missing("list on dlqreplays")),
+            (false, ..) => Err(missing("inspect", "retrypipelines")),
+            (_, false, _) => Err(missing("list", "dlqreplays")),
             (true, true, may_read_bodies) => ReadGrant::new(team, user.name, pipeline, from, may_read_bodies),
         };
         Ok(grant.map(Arc::new).map_or_else(|refusal| Self::Refused(refusal.to_string()), Self::Granted))

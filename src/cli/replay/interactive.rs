@@ -20,7 +20,7 @@ use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::create;
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, Duration};
+use crate::api::{DlqReplay, Duration, ReplayOperation};
 use crate::brokers::interface::Capabilities;
 use crate::cli::confirm::ask;
 use crate::cli::signals::interruption;
@@ -106,7 +106,10 @@ async fn review(
         )));
     }
     let stop = print_examples(cluster, replay).await?;
-    print_listing(cluster, replay, None, &stop, words).await?;
+    // A queue with leased reads has no list, and the reason would be a third of an ordinary replay's text.
+    if !capabilities.has_leased_reads || operation != ReplayOperation::Replay {
+        print_listing(cluster, replay, None, &stop, words).await?;
+    }
     if let Some(summary) = replay.summary() {
         let leaves_all = replay.planned_matches() == Some(0) && replay.unselected() > 0;
         let is_preview = replay.spec.dry_run && ending == Ending::Good && !leaves_all;

@@ -233,8 +233,9 @@ async fn import_of_one_queue_reads_statistics_only_for_its_related_queues() {
     counted.retain(|path| {
         ["enable_queue_totals", "consumers", "message_stats"].iter().any(|part| path.contains(part))
     });
-    assert_eq!(counted.len(), 3 * 6, "{counted:#?}");
-    assert!(counted.iter().all(|path| path.contains("/orders")), "{counted:#?}");
+    let (related, lists): (Vec<_>, Vec<_>) = counted.iter().partition(|path| path.contains("/orders"));
+    assert_eq!(related.len(), 3 * 6, "{counted:#?}");
+    assert!(matches!(lists[..], [totals] if totals.contains("disable_stats")), "{counted:#?}");
     world.leave().await;
 }
 

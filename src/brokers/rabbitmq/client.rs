@@ -98,7 +98,7 @@ impl Broker for RabbitMq {
     }
 
     fn has_queue<'a>(&'a self, vhost: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
-        Box::pin(async move { Ok(self.management()?.queue_totals(vhost, queue).await?.is_some()) })
+        Box::pin(async move { self.management()?.has_queue(vhost, queue).await })
     }
 
     fn may_have_consumers<'a>(

@@ -18,14 +18,13 @@ use super::http::{
 };
 use super::lenient::Lenient;
 use super::path;
+use super::totals::{SharedLists, TOTALS};
 use super::wire::QueueRow;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 
 /// The maximum number of concurrent calls to one broker.
 pub const IN_FLIGHT: usize = 16;
-
-const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true";
 
 /// The response of `/api/overview`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -115,6 +114,7 @@ impl QueueTotals {
 #[derive(Clone, Debug)]
 pub struct Management {
     http: Arc<ManagementHttp>,
+    pub(super) lists: Arc<SharedLists>,
 }
 
 impl Management {
@@ -136,7 +136,7 @@ impl Management {
         supervision: WriteSupervision,
     ) -> Result<Self, BrokerError> {
         let http = ManagementHttp::new(endpoint, guard, IN_FLIGHT, REQUEST_TIMEOUT)?;
-        Ok(Self { http: Arc::new(http.supervised(supervision)) })
+        Ok(Self { http: Arc::new(http.supervised(supervision)), lists: Arc::default() })
     }
 
     /// Like [`Management::new`], with a limit on concurrent calls and a timeout for each call, from connecting to the
@@ -150,7 +150,8 @@ impl Management {
         in_flight: usize,
         timeout: Duration,
     ) -> Result<Self, BrokerError> {
-        Ok(Self { http: Arc::new(ManagementHttp::new(endpoint, guard, in_flight, timeout)?) })
+        let http = ManagementHttp::new(endpoint, guard, in_flight, timeout)?;
+        Ok(Self { http: Arc::new(http), lists: Arc::default() })
     }
 
     /// Sends a call. The first call verifies beforehand that the server is RabbitMQ.
@@ -278,8 +279,8 @@ impl Management {
         }
     }
 
-    /// The message counts of one queue, or `None` if it does not exist. Sends two requests in parallel, because neither
-    /// returns all counts.
+    /// The message counts of one queue, or `None` if it does not exist. It joins the totals and the statistics,
+    /// because neither has all counts.
     ///
     /// A quorum queue's counts date from its last tick, up to 5 seconds ago (measured on 4.0.5 and 4.3.6). A classic
     /// queue's totals are current. `dead_lettering` and `delayed` come from the statistics, which lag up to 10 seconds
@@ -303,7 +304,14 @@ impl Management {
         }
     }
 
-    /// All messages in a queue, with one request that needs no statistics; `None` if the number is unknown.
+    pub(super) async fn has_queue(&self, vhost: &str, queue: &str) -> Result<bool, BrokerError> {
+        match self.queue_row(vhost, queue, "?disable_stats=true&columns=name").await {
+            Err(BrokerError::NotFound { .. }) => self.explain_missing(vhost).await.map(|()| false),
+            row => row.map(|_| true),
+        }
+    }
+
+    /// All messages in a queue, without the need for statistics; `None` if the number is unknown.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] for a missing queue, and connection errors.
@@ -311,14 +319,14 @@ impl Management {
         Ok(self.totals_row(vhost, queue).await?.totals().messages)
     }
 
-    /// The totals of a queue, with one request. Only those of a classic queue are current.
+    /// The totals of a queue. Only those of a classic queue are current.
     pub(crate) async fn totals(&self, vhost: &str, queue: &str) -> Result<Totals, BrokerError> {
         Ok(self.totals_row(vhost, queue).await?.totals())
     }
 
     pub(super) async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
         let mut row = self.queue_row(vhost, queue, TOTALS).await?;
-        self.complete_rows(vhost, std::slice::from_mut(&mut row)).await?;
+        self.correct_totals(vhost, std::slice::from_mut(&mut row)).await?;
         Ok(row)
     }
 

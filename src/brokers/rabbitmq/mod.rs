@@ -47,6 +47,7 @@ mod stream;
 pub(super) mod tls;
 mod token_file;
 mod topology_client;
+mod totals;
 mod traffic;
 mod vhost_consumers;
 mod vhosts;

@@ -1,6 +1,6 @@
 //! Reads single objects, for a few pipelines in a large vhost.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use redrive_topology::model::Binding;
@@ -31,7 +31,7 @@ impl Management {
     /// nothing else routes to one of these.
     ///
     /// A request for each object, and one more for the bindings of each that
-    /// exists; for more than a few pipelines [`Management::snapshot`] is cheaper.
+    /// exists, and one list for the totals of quorum queues; for more than a few pipelines [`Management::snapshot`] is cheaper.
     ///
     /// # Errors
     /// As [`Management::snapshot`].
@@ -71,23 +71,8 @@ impl Management {
 
     async fn queue_rows(&self, vhost: &str, names: &BTreeSet<String>) -> Result<Vec<QueueRow>, BrokerError> {
         let mut rows = self.each("queues", QUEUES, vhost, names, Some).await?;
-        self.complete_rows(vhost, &mut rows).await?;
+        self.correct_totals(vhost, &mut rows).await?;
         Ok(rows)
-    }
-
-    /// Before RabbitMQ 3.13 only the list of a vhost's queues has their totals and states.
-    pub(super) async fn complete_rows(&self, vhost: &str, rows: &mut [QueueRow]) -> Result<(), BrokerError> {
-        let incomplete = rows.iter_mut().filter(|row| row.is_only_declaration());
-        let mut incomplete: BTreeMap<_, _> = incomplete.map(|row| (row.name.clone(), row)).collect();
-        if incomplete.is_empty() {
-            return Ok(());
-        }
-        let replace = |listed: QueueRow| {
-            if let Some(row) = incomplete.remove(&listed.name) {
-                *row = listed;
-            }
-        };
-        self.list("queues", QUEUES, vhost, replace).await
     }
 
     /// Reads objects by name, and omits those that do not exist.

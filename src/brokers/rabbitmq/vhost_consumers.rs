@@ -7,6 +7,7 @@ use serde::de::MapAccess;
 
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
+use super::totals::TOTALS;
 use super::wire::QueueRow;
 use crate::brokers::interface::BrokerError;
 
@@ -14,7 +15,6 @@ use crate::brokers::interface::BrokerError;
 const CONSUMERS: &str = "?columns=queue.name,channel_details.user";
 /// Also up to 5 s late. The field is missing until the queue has statistics.
 const COUNTS: &str = "?columns=name,consumers";
-const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,state,messages,messages_ready,messages_unacknowledged";
 /// Only the statistics report delayed retries, up to 10 s late.
 const DELAYED: &str = "?columns=name,messages_delayed";
 

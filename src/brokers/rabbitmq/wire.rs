@@ -62,9 +62,20 @@ impl QueueRow {
         self.state.as_deref().is_none_or(|state| matches!(state, "running" | "idle" | "flow"))
     }
 
-    /// Whether the broker has answered from its database, without asking the queue. It may not be running.
-    pub(super) fn is_only_declaration(&self) -> bool {
-        self.state.as_deref() == Some("live")
+    /// Whether this row of a single read lacks reliable totals. Before RabbitMQ 3.13 such a row comes from the
+    /// database, and has the state `live` even if the queue is not running.
+    pub(super) fn needs_listed_totals(&self) -> bool {
+        let is_classic = self.kind.as_deref().is_none_or(|kind| queue_type(kind) == QueueType::Classic);
+        self.state.as_deref() == Some("live") || (self.is_available() && !is_classic)
+    }
+
+    /// Takes the state and the totals from the queue's row in a list.
+    pub(super) fn replace_totals(&mut self, listed: Option<&Self>) {
+        if let Some(listed) = listed {
+            self.state.clone_from(&listed.state);
+        }
+        Totals { messages: self.messages, ready: self.ready, unacknowledged: self.unacknowledged } =
+            listed.map(Self::totals).unwrap_or_default();
     }
 
     /// Adds a queue from a list with totals. A quorum queue without totals has no leader, even if its

@@ -15,7 +15,7 @@ const MAX_SINGLE_READS: usize = 200;
 
 /// The broker, the objects of the vhost, and how clients use its queues.
 ///
-/// With `--queue` it reads totals and clients only of related queues. It needs all declarations even then: a queue of
+/// With `--queue` it reads statistics and clients only of related queues. It needs all declarations even then: a queue of
 /// any name may dead-letter to a wanted one.
 pub(super) async fn vhost(
     management: &Management,

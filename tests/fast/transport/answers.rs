@@ -222,6 +222,44 @@ async fn queue_missing_from_the_list_with_counts_exists_and_is_unavailable() {
     }
 }
 
+/// A node that does not lead a quorum queue, and lists it with these rows.
+fn follower(listed: &'static str) -> Fake {
+    let own = r#"{"name":"q","type":"quorum","state":"running","messages":0,"messages_ready":0}"#;
+    Fake::rabbit(move |_, path| match path {
+        "/api/queues/v/q" => Answer::json(200, own),
+        "/api/queues/v" => Answer::json(200, listed),
+        _ => Answer::json(200, "[]"),
+    })
+}
+
+#[rstest]
+#[case::listed(r#"[{"name":"Q","messages":1},{"name":"q","state":"running","messages":100}]"#, Some(100))]
+#[case::left_out("[]", None)]
+#[case::down(r#"[{"name":"q","state":"down","messages":0}]"#, None)]
+#[tokio::test]
+async fn totals_of_a_quorum_queue_come_from_the_list(
+    #[case] listed: &'static str,
+    #[case] depth: Option<i64>,
+) {
+    let client = client(follower(listed).address);
+    let names = ObjectNames { queues: ["q".to_owned()].into(), ..ObjectNames::default() };
+    assert_eq!(client.depth("v", "q").await.unwrap(), depth);
+    assert_eq!(client.read_objects("v", &names).await.unwrap().queues["q"].totals.messages, depth);
+}
+
+#[tokio::test]
+async fn concurrent_reads_of_totals_share_lists_and_a_later_read_gets_a_new_one() {
+    let fake = follower(r#"[{"name":"q","messages":100}]"#);
+    let client = client(fake.address);
+    let lists = || fake.requests().iter().filter(|request| request.contains("/api/queues/v?")).count();
+    let depths = futures::future::try_join_all((0..30).map(|_| client.depth("v", "q"))).await.unwrap();
+    assert_eq!(depths, [Some(100); 30]);
+    let shared = lists();
+    assert!(shared < 30, "{shared}");
+    client.depth("v", "q").await.unwrap();
+    assert_eq!(lists(), shared + 1);
+}
+
 #[tokio::test]
 async fn disabled_basic_auth_is_not_reported_as_a_wrong_password() {
     let body = r#"{"error":"not_authorised","reason":"HTTP access denied: basic auth disabled"}"#;

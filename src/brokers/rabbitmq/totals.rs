@@ -1,0 +1,75 @@
+//! The totals of single queues, whichever node answers.
+//!
+//! A read of one queue asks the queue itself only if it is classic. For any other type, the answering node reads its own
+//! table of metrics, and reports zero unless it leads the queue. The list of a vhost asks each leader's node.
+//! A name filter would save little, because the broker builds the whole list first. Concurrent reads share one instead.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+
+use tokio::sync::Mutex as AsyncMutex;
+use tokio::time::Instant;
+
+use super::management::Management;
+use super::wire::QueueRow;
+use crate::brokers::interface::BrokerError;
+
+pub(super) const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,state,messages,messages_ready,messages_unacknowledged";
+
+/// The last list of each vhost. It exists only while a caller needs it, and is locked during a request.
+#[derive(Debug, Default)]
+pub(super) struct SharedLists(parking_lot::Mutex<HashMap<String, Weak<SharedList>>>);
+
+type SharedList = AsyncMutex<Option<TotalsList>>;
+
+struct TotalsList {
+    requested: Instant,
+    rows: Result<HashMap<String, QueueRow>, BrokerError>,
+}
+
+impl SharedLists {
+    fn of_vhost(&self, vhost: &str) -> Arc<SharedList> {
+        let mut lists = self.0.lock();
+        if let Some(list) = lists.get(vhost).and_then(Weak::upgrade) {
+            return list;
+        }
+        let list = Arc::default();
+        lists.retain(|_, list| list.strong_count() > 0);
+        lists.insert(vhost.to_owned(), Arc::downgrade(&list));
+        list
+    }
+}
+
+impl Management {
+    /// Corrects the totals of rows from single reads, from a list that is requested after this call has begun. The
+    /// totals of a queue that the list leaves out are unknown.
+    pub(super) async fn correct_totals(&self, vhost: &str, rows: &mut [QueueRow]) -> Result<(), BrokerError> {
+        if !rows.iter().any(QueueRow::needs_listed_totals) {
+            return Ok(());
+        }
+        let began = Instant::now();
+        let shared = self.lists.of_vhost(vhost);
+        let mut last = shared.lock().await;
+        let list = match last.take().filter(|list| list.requested >= began) {
+            Some(list) => list,
+            None => self.list_totals(vhost).await,
+        };
+        let listed = last.insert(list).rows.as_ref().map_err(Clone::clone)?;
+        for row in rows.iter_mut().filter(|row| row.needs_listed_totals()) {
+            row.replace_totals(row.name.as_ref().and_then(|name| listed.get(name)));
+        }
+        Ok(())
+    }
+
+    async fn list_totals(&self, vhost: &str) -> TotalsList {
+        let requested = Instant::now();
+        let mut rows = HashMap::new();
+        let add = |row: QueueRow| {
+            if let Some(name) = row.name.clone() {
+                rows.entry(name).or_insert(row);
+            }
+        };
+        let result = self.list("queues", TOTALS, vhost, add).await;
+        TotalsList { requested, rows: result.map(|()| rows) }
+    }
+}

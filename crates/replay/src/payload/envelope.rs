@@ -25,6 +25,12 @@ impl ContentPlace {
         table::find_row(body).map(|row| Self::at(body, row, row.content, row.encoding))
     }
 
+    pub(super) fn in_marked_pointer(body: &[u8], properties: &Properties) -> Option<Self> {
+        let row = &table::S3_POINTER;
+        let is_marked = table::S3_POINTER_HEADERS.iter().any(|name| properties.header(name).is_some());
+        is_marked.then(|| Self::at(body, row, row.content, row.encoding))
+    }
+
     pub(super) fn in_base64(body: &[u8]) -> Option<Self> {
         base64_text::decode_undeclared(body)?;
         Some(Self {

@@ -50,6 +50,7 @@ impl<'a> Payload<'a> {
             let Ok(body) = content else { return Self { envelopes, content } };
             let place = ContentPlace::in_custom_wrapper(&body.bytes, frameworks, envelopes.len())
                 .or_else(|| ContentPlace::in_known_envelope(&body.bytes))
+                .or_else(|| ContentPlace::in_marked_pointer(&body.bytes, &message.properties))
                 .or_else(|| {
                     (may_be_base64 || !envelopes.is_empty()).then(|| ContentPlace::in_base64(&body.bytes))?
                 });

@@ -56,6 +56,12 @@ pub(super) const BASE64: EnvelopeRow = EnvelopeRow { name: "Base64 text", ..EMPT
 /// The user's row has the pointer.
 pub(super) const CUSTOM: EnvelopeRow = EnvelopeRow { name: "error wrapper", ..EMPTY };
 
+pub(super) const S3_POINTER: EnvelopeRow =
+    EnvelopeRow { name: "pointer to S3", encoding: ContentEncoding::Reference, ..EMPTY };
+
+/// AWS's extended clients take any body for a pointer if its message has one of these attributes.
+pub(super) const S3_POINTER_HEADERS: [&str; 2] = ["ExtendedPayloadSize", "SQSLargePayloadSize"];
+
 pub(super) static ENVELOPES: &[EnvelopeRow] = &[
     EnvelopeRow {
         name: "SNS notification",
@@ -85,11 +91,14 @@ pub(super) static ENVELOPES: &[EnvelopeRow] = &[
         ..EMPTY
     },
     EnvelopeRow {
-        name: "pointer to S3",
         marker: "PayloadS3Pointer",
         required: &[("/0", "software.amazon.payloadoffloading.")],
-        encoding: ContentEncoding::Reference,
-        ..EMPTY
+        ..S3_POINTER
+    },
+    EnvelopeRow {
+        marker: "MessageS3Pointer",
+        required: &[("/0", "com.amazon.sqs.javamessaging.")],
+        ..S3_POINTER
     },
     EnvelopeRow {
         name: CELERY,

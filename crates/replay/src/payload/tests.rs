@@ -25,6 +25,7 @@ const SNS: &str = r#"{"Type":"Notification", "TopicArn":"arn:aws:sns:eu-west-1:1
 const CELERY: &str = r#"{"body": "BASE64", "content-type": "application/json", "headers": {"task": "bill", "retries": 3}, "properties": {"body_encoding": "base64"}}"#;
 const MASSTRANSIT: &str = r#"{"messageType":["urn:message:Shop:Bill"],"message":JSON,"messageId":"m"}"#;
 const S3: &str = r#"["software.amazon.payloadoffloading.PayloadS3Pointer",{"s3Key":"k"}]"#;
+const OLD_S3: &str = r#"["com.amazon.sqs.javamessaging.MessageS3Pointer",{"s3Key":"k"}]"#;
 const SAMPLES: [&str; 10] = [
     SNS,
     CELERY,
@@ -93,7 +94,11 @@ fn observe(message: &Message, wanted: &str) -> String {
 fn every_row_has_a_sample() {
     let bodies = SAMPLES.map(|sample| wrap("{}", sample));
     let found = Vec::from_iter(
-        bodies.iter().map(String::as_str).chain([S3]).filter_map(|body| table::find_row(body.as_bytes())),
+        bodies
+            .iter()
+            .map(String::as_str)
+            .chain([S3, OLD_S3])
+            .filter_map(|body| table::find_row(body.as_bytes())),
     );
     for row in table::ENVELOPES {
         assert!(found.iter().any(|one| std::ptr::eq(*one, row)), "{}", row.name);
@@ -145,12 +150,26 @@ fn patch_can_name_the_envelope() {
 #[case::pickled(CELERY.replace("BASE64", "gASVAQAAAAAAAAB9Lg=="))]
 #[case::missing(SNS.replace("STRING", "null"))]
 #[case::elsewhere(wrap(S3, SNS))]
+#[case::older_pointer(OLD_S3.to_owned())]
 fn unopened_payload_never_matches(#[case] body: String) {
     for expression in
         ["bodyType('/currency') != 'string'", "!body.contains('currency')", "!has(body.currency)"]
     {
         assert_eq!(evaluate(expression, &message(&body)), None, "{expression}");
     }
+}
+
+#[rstest]
+#[case("ExtendedPayloadSize", None)]
+#[case("SQSLargePayloadSize", None)]
+#[case("size", Some(true))]
+fn attribute_of_an_extended_client_marks_any_body_as_a_pointer(
+    #[case] name: &str,
+    #[case] matches: Option<bool>,
+) {
+    let mut message = message(r#"{"s3BucketName":"b","s3Key":"k"}"#);
+    message.properties.headers.get_or_insert_default().insert(name.to_owned(), "400000".into());
+    assert_eq!(evaluate("bodyType('/currency') == 'missing'", &message), matches);
 }
 
 #[rstest]

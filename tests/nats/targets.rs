@@ -29,6 +29,31 @@ async fn unfit_stream_is_refused(#[case] change: Value, #[case] wanted: &str) {
     assert_eq!(orders.count_left(), 2);
 }
 
+#[rstest]
+#[case::not_matched_again("orders.*", "orders.{{partition(3,1)}}.{{wildcard(1)}}", SUBJECT)]
+#[case::same_partition_again(
+    "orders.*.*",
+    "orders.{{partition(1000,2)}}.{{wildcard(2)}}",
+    "orders.new.created"
+)]
+#[tokio::test(flavor = "multi_thread")]
+async fn transform_that_keeps_the_stored_subject_permits_a_replay(
+    #[case] src: &str,
+    #[case] dest: &str,
+    #[case] subject: &str,
+) {
+    let stream = json!({"subject_transform": {"src": src, "dest": dest}});
+    let orders = Orders::create_with(stream, json!({}), json!({})).await;
+    orders.fail(&[TestMessage::new(subject, "a")], Answer::Nak).await;
+
+    orders.replay(&[]).succeeds();
+
+    let stored = orders.nats.messages(STREAM).await;
+    assert_ne!(stored[0].subject, subject);
+    assert_eq!(stored[1].subject, stored[0].subject);
+    assert_eq!(orders.take_replayed().await, ["a"]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn limits_that_the_messages_do_not_reach_permit_a_replay() {
     let orders = Orders::create().await;
@@ -147,7 +172,7 @@ async fn replay_subject_reaches_only_the_failed_consumer() {
     orders.apply(json!({"replaySubject": "replay.billing"})).succeeds();
     orders.replay(&[]).fails().has("add it to the subjects of the stream");
     nats.update_stream(STREAM, json!({"subjects": ["orders.>", "replay.*"]})).await;
-    orders.replay(&[]).fails().has("add it to the consumer's filter_subjects");
+    orders.replay(&[]).fails().has("to the consumer's filter_subjects");
     nats.create_consumer(STREAM, CONSUMER, json!({"filter_subjects": [SUBJECT, "replay.billing"]})).await;
     orders.replay(&[]).succeeds();
     assert_eq!(nats.take(STREAM, CONSUMER).await[0].subject, "replay.billing");

@@ -81,6 +81,16 @@ pub(crate) struct StreamComparison {
 pub(crate) struct StreamChange {
     pub(crate) stream: String,
     pub(crate) action: StreamAction,
+    /// Set if the change gives the stream its size.
+    pub(crate) reservation: Option<StreamReservation>,
+}
+
+/// File storage that the application's streams can no longer reserve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct StreamReservation {
+    /// For each replica.
+    pub(crate) bytes: u64,
+    pub(crate) replicas: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

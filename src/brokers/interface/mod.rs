@@ -43,7 +43,7 @@ pub(crate) use self::append::{
 #[cfg_attr(not(feature = "nats"), allow(unused_imports))]
 pub(crate) use self::collector::{
     CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction, StreamChange,
-    StreamComparison, StreamDeletion, StreamDeletionMode,
+    StreamComparison, StreamDeletion, StreamDeletionMode, StreamReservation,
 };
 #[cfg(any(feature = "nats", feature = "sqs"))]
 pub(in crate::brokers) use self::error::NO_STATUS;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, try_join_all};
-use redrive_replay::nats::format::account::MIN_BYTES;
 use redrive_replay::nats::format::desired::StreamRole;
+use redrive_replay::nats::format::sizes::MIN_BYTES;
 use redrive_replay::nats::format::{
     NatsHeaders, NewStreamMessage, StreamConfig, StreamDiscard, StreamRetention,
 };
@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 
 use super::client::{NatsClient, NatsError, NatsErrorKind};
-use super::streams::sizes::{fit_to_server, read_account};
+use super::streams::sizes::{read_account, read_room};
 use crate::brokers::interface::{ALL_KEYS, RecordStream, RecordStreamError};
 
 const MAX_UNCONFIRMED: usize = 256;
@@ -45,16 +45,14 @@ impl NatsAuditStream {
         let config = match self.client.stream_info(&self.name).await? {
             Some(stream) => stream.config,
             None => {
-                let room =
-                    fit_to_server(&self.client, &self.name, read_account(&self.client, 1).await?.room(1, 0))
-                        .await;
-                let config = StreamConfig {
+                let mut config = StreamConfig {
                     name: self.name.clone(),
                     subjects: vec![format!("redrive.audit.{}.*", self.name)],
                     discard: StreamDiscard::New,
-                    max_bytes: room.size(StreamRole::DeadLetters, 0).unwrap_or(MIN_BYTES).cast_signed(),
                     ..StreamConfig::default()
                 };
+                let room = read_room(&self.client, &read_account(&self.client).await?, &config, 0).await?;
+                config.max_bytes = room.new_size(StreamRole::DeadLetters).unwrap_or(MIN_BYTES).cast_signed();
                 self.client.create_stream(&self.name, &config).await?.config
             }
         };

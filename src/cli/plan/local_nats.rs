@@ -1,8 +1,6 @@
 //! `redrive apply` and `redrive delete` for pipelines whose dead letters Redrive collects.
 
-use std::fmt::Write as _;
-
-use super::nats::StreamPipeline;
+use super::nats::{StreamPipeline, describe_changes};
 use super::text::paragraph;
 use crate::actions::collection::CollectionNote;
 use crate::brokers::interface::{DeadLetterCollector, StreamComparison, StreamDeletion, StreamDeletionMode};
@@ -64,9 +62,7 @@ fn refuse_blockers(pipeline: &StreamPipeline, comparison: &StreamComparison) -> 
 fn describe_declared(pipeline: &StreamPipeline, declared: &StreamComparison) -> String {
     let result = if declared.changes.is_empty() { "unchanged" } else { "applied" };
     let mut out = format!("{} {result}\n", pipeline.name());
-    for change in &declared.changes {
-        let _ = writeln!(out, "  {}", clean(&change.to_string()));
-    }
+    out.push_str(&describe_changes(&declared.changes, "Reserved"));
     for note in declared.findings.iter().map(CollectionNote::of_finding) {
         paragraph(&mut out, note.label(), &clean(&note.text));
     }

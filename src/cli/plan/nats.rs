@@ -9,13 +9,13 @@ use serde::Serialize;
 
 use crate::actions::collection::CollectionNote;
 use crate::brokers::interface::{
-    BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode,
+    BrokerError, CollectorSpec, DeadLetterCollector, StreamChange, StreamDeletion, StreamDeletionMode,
 };
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::escape::clean;
 use crate::cli::manifest::{Manifest, ManifestProblem};
 use crate::cli::replay::text::paragraph;
-use crate::cli::{CommandError, CommandOutcome};
+use crate::cli::{CommandError, CommandOutcome, units};
 use crate::kubernetes::collector_spec::to_collector_spec;
 use crate::ops::term::Term;
 
@@ -78,6 +78,11 @@ pub(super) struct PlannedStreams {
     /// `None` without a broker.
     #[serde(skip_serializing_if = "Option::is_none")]
     changes: Option<Vec<String>>,
+    /// The most that the changes reserve, in all replicas. `None` without a broker.
+    #[serde(rename = "reservedBytes", skip_serializing_if = "Option::is_none")]
+    reserved_bytes: Option<u64>,
+    #[serde(skip)]
+    change_list: String,
     blocked: Vec<String>,
     notes: Vec<CollectionNote>,
 }
@@ -103,12 +108,40 @@ pub(super) async fn plan(
             let comparison = collector.compare(&pipeline.spec).await?;
             planned.streams = comparison.streams;
             planned.changes = Some(comparison.changes.iter().map(ToString::to_string).collect());
+            planned.reserved_bytes = Some(count_reserved_bytes(&comparison.changes));
+            planned.change_list = describe_changes(&comparison.changes, "Would reserve up to");
             planned.blocked = comparison.blockers.into_iter().map(|blocker| blocker.message).collect();
             planned.notes = comparison.findings.iter().map(CollectionNote::of_finding).collect();
         }
         plans.push(planned);
     }
     Ok(plans)
+}
+
+fn count_reserved_bytes(changes: &[StreamChange]) -> u64 {
+    let reservations = changes.iter().filter_map(|change| change.reservation);
+    reservations.map(|reservation| reservation.bytes * u64::from(reservation.replicas)).sum()
+}
+
+/// One line for each change, and one that starts with `verb` for the storage that they reserve.
+pub(super) fn describe_changes(changes: &[StreamChange], verb: &str) -> String {
+    let mut out = String::new();
+    for change in changes {
+        let _ = write!(out, "  {}", clean(&change.to_string()));
+        if let Some(reservation) = change.reservation {
+            let _ = write!(out, ": {}", units::bytes(reservation.bytes as f64));
+            if reservation.replicas > 1 {
+                let _ = write!(out, " on each of {} replicas", reservation.replicas);
+            }
+        }
+        out.push('\n');
+    }
+    let total = count_reserved_bytes(changes);
+    if total > 0 {
+        let total = units::bytes(total as f64);
+        let _ = writeln!(out, "  {verb} {total} of file storage. You can change each stream's max_bytes.");
+    }
+    out
 }
 
 impl PlannedStreams {
@@ -122,6 +155,8 @@ impl PlannedStreams {
             queue: spec.queue.clone(),
             streams: consumer.map(|name| stream_names(&name, spec.keep_terminated)).unwrap_or_default(),
             changes: None,
+            reserved_bytes: None,
+            change_list: String::new(),
             blocked: Vec::new(),
             notes: Vec::new(),
         }
@@ -145,10 +180,11 @@ impl PlannedStreams {
             "The streams of {namespace}/{name}, for the consumer {}. Nothing was written.",
             clean(queue)
         );
-        for line in self.changes.as_ref().unwrap_or(&self.streams) {
-            let _ = writeln!(out, "  {}", clean(line));
-        }
+        out.push_str(&self.change_list);
         if self.changes.is_none() {
+            for stream in &self.streams {
+                let _ = writeln!(out, "  {}", clean(stream));
+            }
             out.push_str("Add --broker nats://HOST:PORT to see the changes, and what the stream can lose.\n");
         } else if self.outcome() == CommandOutcome::Nothing {
             out.push_str("  All streams match the spec.\n");

@@ -151,9 +151,13 @@ fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<PreflightF
     ];
     let active: Vec<&str> =
         settings.into_iter().filter_map(|(is_set, setting)| is_set.then_some(setting)).collect();
+    let remedy = match config.storage {
+        StreamStorage::Memory => "only file storage keeps messages across a restart",
+        StreamStorage::File => "leave room for the longest outage",
+    };
     (!active.is_empty()).then(|| {
         let message = format!(
-            "stream {} can delete a message before it is delivered or collected ({}): leave room for the longest outage",
+            "stream {} can delete a message before it is delivered or collected ({}): {remedy}",
             name.stream(),
             active.join(", ")
         );

@@ -1,5 +1,6 @@
 //! The messages of NATS JetStream, and the settings with which a stream loses them.
 
+pub mod backlog;
 pub mod format;
 pub(crate) mod history;
 pub mod losses;

@@ -19,15 +19,22 @@ pub struct NatsTrio {
 }
 
 impl NatsTrio {
-    /// Returns when the cluster can place a stream on all nodes.
     pub async fn start() -> Self {
+        Self::start_with("").await
+    }
+
+    /// Adds `config` to each node's file. Returns when the cluster can place a stream on all nodes.
+    pub async fn start_with(config: &str) -> Self {
         let ports = [ReservedPort::new(), ReservedPort::new(), ReservedPort::new()];
         let routes = json!(ports.each_ref().map(|port| format!("nats://127.0.0.1:{}", port.number())));
         let start = async |index: usize| {
             let listen = format!("127.0.0.1:{}", ports[index].number());
             let cluster = json!({"name": "trio", "listen": listen, "routes": routes});
-            Nats::start_with(&format!("server_name: node{index}\ncluster: {cluster}"), ConnectOptions::new())
-                .await
+            Nats::start_with(
+                &format!("server_name: node{index}\ncluster: {cluster}\n{config}"),
+                ConnectOptions::new(),
+            )
+            .await
         };
         let nodes = [start(0).await, start(1).await, start(2).await];
         let trio = Self { nodes, _route_ports: ports };

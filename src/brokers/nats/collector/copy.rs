@@ -1,10 +1,10 @@
 //! Copies the originals of one batch to the DLQ.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
-use redrive_replay::nats::format::desired::DUPLICATE_WINDOW;
+use redrive_replay::nats::format::desired::{DUPLICATE_WINDOW, StreamRole};
 use redrive_replay::nats::format::ledger::{CollectionOutcome, CollectorEntry, SourceIdentity};
 use redrive_replay::nats::format::{Advisory, AdvisoryKind, NatsTime, NatsVersion, NewStreamMessage};
 
@@ -13,6 +13,9 @@ use super::recent::{RecentLookup, RecentMessages};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::{NatsError, NatsErrorKind, PendingAck};
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+
+/// A shorter duplicate window would leave no time for a batch. A repeated dead letter is the lesser harm.
+const MIN_WINDOW: Duration = Duration::from_secs(10);
 
 /// Why a batch is incomplete.
 #[derive(Debug)]
@@ -59,12 +62,16 @@ impl<'a> BatchCopier<'a> {
         snapshot: &'a StreamsSnapshot,
         recent: Option<RecentMessages<'a>>,
     ) -> Result<Self, NatsError> {
+        let dead_letters = snapshot.stream(StreamRole::DeadLetters);
+        let window = Duration::from_nanos(
+            dead_letters.map_or(0, |stream| stream.config.duplicate_window).unsigned_abs(),
+        );
         Ok(Self {
             streams,
             snapshot,
             recent,
             max_payload: streams.client.max_payload().await?,
-            deadline: snapshot.started + DUPLICATE_WINDOW / 2,
+            deadline: snapshot.started + window.clamp(MIN_WINDOW, DUPLICATE_WINDOW) / 2,
         })
     }
 

@@ -9,6 +9,7 @@
 //!
 //! A collector that finds an original deleted by step 3 fails in step 2, so it reports no false loss.
 
+mod backlog;
 mod batch;
 mod copy;
 mod forward;
@@ -35,11 +36,12 @@ use redrive_replay::nats::losses::{
 use redrive_replay::plan::preflight::PreflightFinding;
 use tokio::sync::{Mutex, Notify};
 
+use self::backlog::check_backlog;
 use self::pass::CollectorPass;
 use super::client::NatsClient;
 use super::streams::declaration::{StreamPlan, write_change};
 use super::streams::deletion::{delete_streams, reopen};
-use super::streams::snapshot::PipelineStreams;
+use super::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 use crate::brokers::interface::{
     BrokerError, CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction,
     StreamComparison, StreamDeletion, StreamDeletionMode,
@@ -87,6 +89,18 @@ fn parse_queue(queue: &str) -> Result<ConsumerName, BrokerError> {
     })
 }
 
+async fn read_plan(
+    streams: PipelineStreams<'_>,
+    snapshot: &StreamsSnapshot,
+    spec: &CollectorSpec,
+) -> Result<StreamPlan, BrokerError> {
+    let mut plan = StreamPlan::read(streams, snapshot, spec).await?;
+    if spec.keep_terminated {
+        plan.comparison.findings.extend(check_backlog(streams, snapshot).await);
+    }
+    Ok(plan)
+}
+
 impl DeadLetterCollector for NatsCollector {
     fn compare<'a>(
         &'a self,
@@ -96,7 +110,7 @@ impl DeadLetterCollector for NatsCollector {
             let name = parse_queue(&spec.queue)?;
             let term = Term::unlimited();
             let streams = self.streams(&name, &term);
-            Ok(StreamPlan::read(streams, &streams.read().await?, spec).await?.comparison)
+            Ok(read_plan(streams, &streams.read().await?, spec).await?.comparison)
         })
     }
 
@@ -119,9 +133,8 @@ impl DeadLetterCollector for NatsCollector {
                 }
                 snapshot = streams.read().await?;
             }
-            let StreamPlan { mut comparison, configs, .. } =
-                StreamPlan::read(streams, &snapshot, spec).await?;
-            for (change, config) in std::mem::take(&mut comparison.changes).into_iter().zip(configs) {
+            let StreamPlan { mut comparison, configs, .. } = read_plan(streams, &snapshot, spec).await?;
+            for (mut change, config) in std::mem::take(&mut comparison.changes).into_iter().zip(configs) {
                 // The stream of recent messages can have the only copy of a failed message.
                 if change.action == StreamAction::Delete && !matches!(self.run_pass(streams).await, Ok(None))
                 {
@@ -130,7 +143,7 @@ impl DeadLetterCollector for NatsCollector {
                     comparison.findings.push(PreflightFinding::info("TerminatedMessagesKept", message));
                     continue;
                 }
-                write_change(streams, &change.action, &config).await?;
+                write_change(streams, &mut change, &config).await?;
                 comparison.changes.push(change);
             }
             if comparison.changes.iter().any(|change| change.action == StreamAction::Create) {
@@ -262,6 +275,9 @@ impl DeadLetterCollector for NatsCollector {
                 StreamRole::ALL.into_iter().find_map(|role| check_size(&snapshot.marked(role).ok()?.config)),
             );
             findings.extend(check_version(&name, &source.config, self.client.version().await?));
+            if snapshot.stream(StreamRole::Advisories).is_some_and(keeps_terminated) {
+                findings.extend(check_backlog(streams, &snapshot).await);
+            }
             findings.extend(pass::check_drift(&name, &snapshot));
             Ok(findings)
         })

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicI64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use redrive_replay::nats::backlog::MAX_REPUBLISH_LAG;
 use redrive_replay::nats::format::desired::{StreamRole, captures_republished, republishes_to_redrive};
 use redrive_replay::nats::format::ledger::SourceIdentity;
 use redrive_replay::nats::format::rewinds::SourceRewinds;
@@ -13,9 +14,6 @@ use redrive_replay::nats::format::{Advisory, StoredMessage, StreamInfo};
 use super::republished::RepublishedStream;
 use crate::brokers::nats::client::NatsError;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-
-/// How long after its advisory a message can still reach the stream.
-const MAX_LAG: Duration = Duration::from_secs(5);
 
 pub(super) enum RecentLookup {
     Found(StoredMessage),
@@ -103,7 +101,7 @@ impl<'a> RecentMessages<'a> {
     /// The result for a message that would be at `position`.
     fn to_absence(&self, advisory: &Advisory, position: u64) -> RecentLookup {
         let age = Duration::from_nanos(self.stream.ts.0.abs_diff(advisory.time.0));
-        if self.receives_messages && position > self.stream.state.last_seq && age < MAX_LAG {
+        if self.receives_messages && position > self.stream.state.last_seq && age < MAX_REPUBLISH_LAG {
             RecentLookup::Late
         } else {
             RecentLookup::Missing

@@ -7,9 +7,11 @@ use redrive_replay::nats::format::{StreamConfig, StreamInfo, StreamRetention};
 use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
 use redrive_replay::plan::preflight::PreflightFinding;
 
-use super::sizes::{create_fitted, fit_to_server, limit_fitted, read_account};
+use super::sizes::{create_fitted, limit_fitted, read_account, read_room};
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::brokers::interface::{BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison};
+use crate::brokers::interface::{
+    BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison, StreamReservation,
+};
 
 #[derive(Default)]
 pub(crate) struct StreamPlan {
@@ -57,6 +59,7 @@ impl StreamPlan {
             source,
             keeps_recent,
             capturing: &capturing,
+            ledger: snapshot.stream(StreamRole::Ledger),
         };
         let roles = StreamRole::ALL.into_iter().filter(|role| keeps_recent || *role != StreamRole::Recent);
         let existing = |role| snapshot.stream(role).map(|stream| &stream.config);
@@ -99,9 +102,23 @@ impl StreamPlan {
     }
 
     fn add_change(&mut self, action: StreamAction, config: StreamConfig) {
-        self.comparison.changes.push(StreamChange { stream: config.name.clone(), action });
+        let reservation = to_reservation(&action, &config);
+        self.comparison.changes.push(StreamChange { stream: config.name.clone(), action, reservation });
         self.configs.push(config);
     }
+}
+
+fn sets_size(action: &StreamAction) -> bool {
+    match action {
+        StreamAction::Create => true,
+        StreamAction::Update(settings) => settings.iter().any(|name| name == "max_bytes"),
+        StreamAction::Delete => false,
+    }
+}
+
+fn to_reservation(action: &StreamAction, config: &StreamConfig) -> Option<StreamReservation> {
+    let bytes = u64::try_from(config.max_bytes).ok().filter(|_| sets_size(action))?;
+    Some(StreamReservation { bytes, replicas: config.num_replicas })
 }
 
 /// Returns why the new streams don't all fit. Sends no request if every stream has a size.
@@ -118,26 +135,23 @@ async fn add_sizes(
         unlimited.retain(|(role, _)| snapshot.stream(*role).is_none());
     }
     let Some((_, first)) = unlimited.first() else { return Ok(None) };
-    let account = read_account(streams.client, first.num_replicas).await?;
+    let account = read_account(streams.client).await?;
     let new = unlimited.iter().filter(|(role, _)| snapshot.stream(*role).is_none()).count();
-    if account.free_streams().is_some_and(|free| free < new as u64) {
+    if account.free_streams(first.num_replicas).is_some_and(|free| free < new as u64) {
         return Ok(Some(format!(
             "the account allows fewer streams than the {new} that the pipeline adds: raise its max_streams, or delete \
              other streams"
         )));
     }
     let stored = |role| snapshot.stream(role).map_or(0, |stream| stream.state.bytes);
-    let room = account.room(first.num_replicas, unlimited.iter().map(|(role, _)| stored(*role)).sum());
-    let room = fit_to_server(streams.client, &first.name, room).await;
+    let all_stored = unlimited.iter().map(|(role, _)| stored(*role)).sum();
+    let room = read_room(streams.client, &account, first, all_stored).await?;
     for (role, config) in unlimited {
-        match room.size(*role, stored(*role)) {
-            Some(size) => config.max_bytes = size.cast_signed(),
-            None if snapshot.stream(*role).is_some() => {}
-            None => {
-                let problem = "the account or the server has no file storage left to reserve: raise its limit, or lower \
-                               the max_bytes of another stream";
-                return Ok(Some(problem.to_owned()));
-            }
+        if snapshot.stream(*role).is_none() {
+            let Some(size) = room.new_size(*role) else { return Ok(Some(room.describe_shortage())) };
+            config.max_bytes = size.cast_signed();
+        } else if let Some(size) = room.first_size(*role, stored(*role)) {
+            config.max_bytes = size.cast_signed();
         }
     }
     Ok(None)
@@ -188,19 +202,19 @@ fn check_capturing_stream(stream: &StreamInfo) -> Option<PreflightFinding> {
     Some(PreflightFinding::error("AdvisoriesCaptured", message))
 }
 
+/// Corrects the reservation of `change`, because a cluster can accept less than was planned.
 pub(crate) async fn write_change(
     streams: PipelineStreams<'_>,
-    action: &StreamAction,
+    change: &mut StreamChange,
     config: &StreamConfig,
 ) -> Result<(), BrokerError> {
     let client = streams.writer()?;
-    let result = match action {
-        StreamAction::Create => create_fitted(client, config).await.map(drop),
-        StreamAction::Update(settings) if settings.iter().any(|name| name == "max_bytes") => {
-            limit_fitted(client, config).await.map(drop)
-        }
-        StreamAction::Update(_) => client.update_stream(&config.name, config).await.map(drop),
-        StreamAction::Delete => client.delete_stream(&config.name).await.map(drop),
+    let written = match &change.action {
+        StreamAction::Create => create_fitted(client, config).await?,
+        StreamAction::Update(_) if sets_size(&change.action) => limit_fitted(client, config).await?,
+        StreamAction::Update(_) => client.update_stream(&config.name, config).await?,
+        StreamAction::Delete => return Ok(client.delete_stream(&config.name).await.map(drop)?),
     };
-    Ok(result?)
+    change.reservation = to_reservation(&change.action, &written.config);
+    Ok(())
 }

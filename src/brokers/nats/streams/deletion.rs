@@ -3,9 +3,8 @@
 use redrive_replay::nats::format::desired::StreamRole;
 use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage, StreamConfig};
 
-use super::declaration::write_change;
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::brokers::interface::{BrokerError, StreamAction, StreamDeletion, StreamDeletionMode};
+use crate::brokers::interface::{BrokerError, StreamDeletion, StreamDeletionMode};
 use crate::brokers::nats::client::NatsErrorKind;
 
 /// The DLQ is last, so that an interrupted deletion stays visible. The advisories are first, so that one of two
@@ -35,7 +34,7 @@ pub(crate) async fn delete_streams(
             continue;
         }
         if !mode.dry_run {
-            write_change(streams, &StreamAction::Delete, &stream.config).await?;
+            streams.writer()?.delete_stream(&stream.config.name).await?;
         }
         deleted.push(stream.config.name.clone());
     }

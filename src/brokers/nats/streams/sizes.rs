@@ -1,29 +1,58 @@
 //! Fits the sizes of Redrive's streams to the account and the server.
 
-use redrive_replay::nats::format::account::{AccountTier, MIN_BYTES, StreamRoom};
-use redrive_replay::nats::format::{StreamConfig, StreamInfo};
+use redrive_replay::nats::format::sizes::{MAX_LEDGER_BYTES, MIN_BYTES, StreamRoom};
+use redrive_replay::nats::format::{AccountInfo, StreamConfig, StreamInfo};
 
 use crate::brokers::nats::client::{NatsClient, NatsError, NatsErrorKind};
 
+const MORE_THAN_ANY_DISK: u64 = 1 << 60;
+
+const NO_STORAGE: &str = "the servers have no file storage to spare, and Redrive keeps no dead letters in memory: raise their max_file_store";
+
 /// Without limits if they are unknown.
-pub(crate) async fn read_account(client: &NatsClient, replicas: u32) -> Result<AccountTier, NatsError> {
-    Ok(client.account_limits().await?.unwrap_or_default().tier(replicas).clone())
+pub(crate) async fn read_account(client: &NatsClient) -> Result<AccountInfo, NatsError> {
+    Ok(client.account_limits().await?.unwrap_or_default())
 }
 
-/// `stream` is one that the user may create. Changes nothing.
-pub(crate) async fn fit_to_server(client: &NatsClient, stream: &str, mut room: StreamRoom) -> StreamRoom {
-    while room.bytes >= MIN_BYTES && client.lacks_storage(stream, room.bytes).await {
-        room.bytes -= room.bytes / 4;
+/// The room for `stream`, which the user may create, and for others like it. `stored` is their content. Changes nothing.
+pub(crate) async fn read_room(
+    client: &NatsClient,
+    account: &AccountInfo,
+    stream: &StreamConfig,
+    stored: u64,
+) -> Result<StreamRoom, NatsError> {
+    let streams = match client.list_online_streams().await {
+        Err(error) if error.kind == NatsErrorKind::Forbidden => Vec::new(),
+        listed => listed?.entries,
+    };
+    let mut room = account.room(stream.num_replicas, &streams, stored);
+    let mut bytes = room.sufficient_bytes();
+    while bytes >= MIN_BYTES && client.lacks_storage(&stream.name, bytes).await {
+        bytes -= bytes / 4;
     }
-    room
+    // A cluster does not refuse even that, so its storage stays unknown.
+    if bytes < room.sufficient_bytes() || client.lacks_storage(&stream.name, MORE_THAN_ANY_DISK).await {
+        room.on_server = Some(bytes);
+    }
+    Ok(room)
 }
 
 /// A cluster checks a new stream against outdated statistics, and can then reserve more than it has. It checks an update
 /// exactly, so the size follows the creation, unless the account requires it from the start.
+///
+/// A small stream has its size from the start. So nodes without file storage refuse the ledger, which is the first.
 pub(crate) async fn create_fitted(
     client: &NatsClient,
     wanted: &StreamConfig,
 ) -> Result<StreamInfo, NatsError> {
+    if wanted.max_bytes <= MAX_LEDGER_BYTES.cast_signed() {
+        return client.create_stream(&wanted.name, wanted).await.map_err(|error| match error.kind {
+            NatsErrorKind::NoStorage => {
+                error.kind.because(&format!("create the stream {:?}", wanted.name), NO_STORAGE)
+            }
+            _ => error,
+        });
+    }
     match client.create_stream(&wanted.name, &StreamConfig { max_bytes: -1, ..wanted.clone() }).await {
         Ok(created) => {
             limit_fitted(client, &StreamConfig { max_bytes: wanted.max_bytes, ..created.config }).await

@@ -1,6 +1,7 @@
 //! The conditions and counts of a pipeline with a collector. Pure.
 
 use redrive_replay::count::Count;
+use redrive_replay::nats::backlog::BACKLOG_CHECK;
 use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
@@ -16,9 +17,10 @@ use crate::controller::collector_tasks::CollectorTaskState;
 const MAX_SEQUENCES: usize = 10;
 
 /// The checks that make a dead-letter queue unhealthy, the most urgent first.
-const STREAM_PROBLEMS: [(&str, PipelineReason); 4] = [
+const STREAM_PROBLEMS: [(&str, PipelineReason); 5] = [
     ("TerminatedMessagesLost", PipelineReason::TerminatedMessagesLost),
     ("RepublishMissing", PipelineReason::TerminatedMessagesLost),
+    (BACKLOG_CHECK, PipelineReason::TerminatedMessagesLost),
     ("UnlimitedDeliveries", PipelineReason::UnlimitedDeliveries),
     ("ShortBackOff", PipelineReason::ShortBackOff),
 ];
@@ -160,6 +162,15 @@ mod tests {
     ) {
         let health = check_collector(task, &counts(Count::Complete(missed), waiting_since), 100);
         assert_eq!(format!("{} {}", health.status, health.reason), expected);
+    }
+
+    #[test]
+    fn backlog_without_copies_makes_the_queue_unhealthy() {
+        let nats =
+            serde_json::json!({"nats": {"secretRef": {"name": "nats"}, "stream": "S", "consumer": "c"}});
+        let broker = serde_json::from_value(nats).unwrap();
+        let health = check_losses(&broker, &[PreflightFinding::warning(BACKLOG_CHECK, String::new())]);
+        assert_eq!(format!("{} {}", health.status, health.reason), "False TerminatedMessagesLost");
     }
 
     #[rstest]

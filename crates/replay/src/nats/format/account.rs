@@ -1,27 +1,12 @@
-//! The limits of an account, and the sizes that Redrive's streams get within them.
+//! The limits of an account, and how much of them is taken.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::desired::StreamRole;
-
-/// The largest size of a new DLQ or of the recent messages.
-const MAX_BYTES: u64 = 1 << 30;
-
-/// The room in an account without a limit. A size reserves storage, which the application's new streams then lack.
-const DEFAULT_ROOM: u64 = 2 << 30;
-
-/// The DLQ gets this part of the account's free room.
-const SHARE: u64 = 8;
-
-/// Room for a message of the default `max_payload`, which would otherwise block the collector.
-const MIN_DLQ_BYTES: u64 = 2 << 20;
-
-const MAX_LEDGER_BYTES: u64 = 4 << 20;
-
-/// The smallest size that holds some entries of the ledger.
-pub const MIN_BYTES: u64 = 64 << 10;
+use super::desired::OWNER_KEY;
+use super::settings::{StreamConfig, StreamInfo, StreamStorage};
+use super::sizes::StreamRoom;
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
@@ -34,8 +19,10 @@ pub struct AccountInfo {
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-pub struct AccountTier {
+struct AccountTier {
+    /// The content of all replicas.
     storage: u64,
+    /// The sum of the streams' `max_bytes`, regardless of their replicas.
     reserved_storage: u64,
     streams: u64,
     limits: AccountLimits,
@@ -56,85 +43,101 @@ fn to_limit(setting: i64) -> Option<u64> {
 }
 
 impl AccountInfo {
-    pub fn tier(&self, replicas: u32) -> &AccountTier {
-        self.tiers.get(&format!("R{}", replicas.max(1))).unwrap_or(&self.whole)
-    }
-}
-
-impl AccountTier {
-    pub fn free_streams(&self) -> Option<u64> {
-        Some(to_limit(self.limits.max_streams)?.saturating_sub(self.streams))
+    fn tier(&self, replicas: u32) -> Option<&AccountTier> {
+        self.tiers.get(&format!("R{}", replicas.max(1)))
     }
 
-    /// The bytes of each replica that no other stream uses or reserves. `stored` is the content of the streams that are to
-    /// get a size.
-    pub fn room(&self, replicas: u32, stored: u64) -> StreamRoom {
+    pub fn free_streams(&self, replicas: u32) -> Option<u64> {
+        let tier = self.tier(replicas).unwrap_or(&self.whole);
+        Some(to_limit(tier.limits.max_streams)?.saturating_sub(tier.streams))
+    }
+
+    /// The room for streams with `replicas`. `streams` are those of the account, and `stored` is the content of the
+    /// streams that are to get a size.
+    ///
+    /// The server charges a stream once against the limit of a tier. Without tiers, it charges each replica.
+    pub fn room(&self, replicas: u32, streams: &[StreamInfo], stored: u64) -> StreamRoom {
+        let tier = self.tier(replicas);
         let replicas = u64::from(replicas.max(1));
-        // A reservation can count once for each replica.
-        let taken = self
-            .storage
-            .saturating_sub(stored * replicas)
-            .max(self.reserved_storage.saturating_mul(replicas));
-        let limit = self.limits.max_storage.and_then(|limit| u64::try_from(limit).ok());
+        let charged_copies = |config: &StreamConfig| {
+            let copies = u64::from(config.num_replicas.max(1));
+            if tier.is_some() { u64::from(copies == replicas) } else { copies }
+        };
+        let new_copies = if tier.is_some() { 1 } else { replicas };
+        let account = tier.unwrap_or(&self.whole);
+
+        let mut reserved = account.reserved_storage;
+        let mut own = 0_u64;
+        let mut pipelines = 0;
+        for config in streams.iter().map(|stream| &stream.config) {
+            let copies = charged_copies(config);
+            if config.storage != StreamStorage::File || copies == 0 {
+                continue;
+            }
+            let size = to_limit(config.max_bytes).unwrap_or_default();
+            // The account has reported the first copy, even that of a stream that is offline.
+            reserved = reserved.saturating_add(size.saturating_mul(copies - 1));
+            if is_of_redrive(config) {
+                own = own.saturating_add(size.saturating_mul(copies));
+                pipelines += u64::from(config.name.starts_with("REDRIVE_DLQ_"));
+            }
+        }
+        let content = account.storage.saturating_sub(stored * replicas) / replicas * new_copies;
+        let limit = account.limits.max_storage.and_then(|limit| u64::try_from(limit).ok());
         StreamRoom {
-            bytes: limit.map_or(DEFAULT_ROOM.max(stored.saturating_mul(SHARE)), |limit| {
-                limit.saturating_sub(taken) / replicas
-            }),
-            largest: to_limit(self.limits.storage_max_stream_bytes).unwrap_or(u64::MAX),
+            in_account: limit.map(|limit| limit.saturating_sub(reserved.max(content)) / new_copies),
+            on_server: None,
+            own: own / new_copies,
+            pipelines,
+            stored,
+            largest: to_limit(account.limits.storage_max_stream_bytes).unwrap_or(u64::MAX),
+            has_reservations: reserved > 0,
         }
     }
 }
 
-#[derive(Clone, Copy, Debug)]
-pub struct StreamRoom {
-    pub bytes: u64,
-    /// The limit for one stream.
-    largest: u64,
-}
-
-impl StreamRoom {
-    /// The `max_bytes` of a stream with `stored` bytes. `None` if it would take too much of the room.
-    ///
-    /// The server deletes messages to meet a lower limit. A stream with failures therefore gets twice their size.
-    pub fn size(self, role: StreamRole, stored: u64) -> Option<u64> {
-        let large = (self.bytes / SHARE).min(MAX_BYTES);
-        let fair = self.bytes / StreamRole::ALL.len() as u64;
-        let share = match role {
-            StreamRole::DeadLetters => large.max(MIN_DLQ_BYTES.min(fair)),
-            StreamRole::Recent => large,
-            StreamRole::Advisories => large / 2,
-            StreamRole::Ledger => (large / SHARE).min(MAX_LEDGER_BYTES),
-        };
-        let needed = if role == StreamRole::Recent { 0 } else { stored.saturating_mul(2) };
-        let size = share.max(MIN_BYTES).min(self.largest).max(needed);
-        (size <= self.largest.min(fair)).then_some(size)
-    }
+fn is_of_redrive(config: &StreamConfig) -> bool {
+    config.metadata.contains_key(OWNER_KEY)
+        || config.subjects.iter().any(|subject| subject.starts_with("redrive.audit."))
 }
 
 #[cfg(test)]
 mod tests {
     use rstest::rstest;
-    use serde_json::{Value, json};
+    use serde_json::{Value, from_value, json};
 
     use super::*;
 
-    const MIB: u64 = 1 << 20;
+    fn streams() -> Vec<StreamInfo> {
+        let configs = [
+            json!({"max_bytes": 20, "num_replicas": 3}),
+            json!({"max_bytes": 400, "num_replicas": 1}),
+            json!({"max_bytes": 500, "num_replicas": 3, "storage": "memory"}),
+            json!({"name": "REDRIVE_DLQ_S_c", "max_bytes": 10, "num_replicas": 3, "metadata": {OWNER_KEY: "a"}}),
+        ];
+        configs
+            .map(|config| StreamInfo { config: from_value(config).unwrap(), ..StreamInfo::default() })
+            .into()
+    }
+
+    fn tier(reserved: u64, storage: u64) -> Value {
+        json!({"reserved_storage": reserved, "storage": storage, "limits": {"max_storage": 1_000}})
+    }
 
     #[rstest]
-    #[case::unlimited(json!({"max_storage": -1}), 0, Some(256 * MIB))]
-    #[case::limited(json!({"max_storage": 80 * MIB}), 0, Some(10 * MIB))]
-    #[case::large(json!({"max_storage": -1}), 900 * MIB, Some(1800 * MIB))]
-    #[case::only_memory(json!({"max_storage": 0}), 0, None)]
-    #[case::small_streams(json!({"max_storage": 80 * MIB, "storage_max_stream_bytes": MIB}), 0, Some(MIB))]
-    #[case::filled(json!({"max_storage": 80 * MIB}), 8 * MIB, Some(16 * MIB))]
-    #[case::too_full_for_a_limit(json!({"max_storage": 80 * MIB}), 30 * MIB, None)]
-    fn dlq_gets_a_share_that_deletes_no_message(
-        #[case] limits: Value,
-        #[case] stored: u64,
-        #[case] size: Option<u64>,
+    #[case::three_replicas(tier(430, 0), 3, [170, 10])]
+    #[case::one_replica(tier(430, 0), 1, [510, 30])]
+    #[case::offline_stream(tier(440, 0), 1, [500, 30])]
+    #[case::content_without_a_size(tier(430, 900), 3, [33, 10])]
+    #[case::tier_of_three(json!({"tiers": {"R3": tier(30, 0)}}), 3, [970, 10])]
+    #[case::tier_of_one(json!({"tiers": {"R1": tier(400, 0)}}), 1, [600, 0])]
+    #[case::content_in_a_tier(json!({"tiers": {"R3": tier(30, 900)}}), 3, [700, 10])]
+    fn replicas_count_as_the_server_charges_them(
+        #[case] account: Value,
+        #[case] replicas: u32,
+        #[case] free_and_own: [u64; 2],
     ) {
-        let account: AccountInfo =
-            serde_json::from_value(json!({"tiers": {"R1": {"limits": limits}}})).unwrap();
-        assert_eq!(account.tier(1).room(1, stored).size(StreamRole::DeadLetters, stored), size);
+        let room = from_value::<AccountInfo>(account).unwrap().room(replicas, &streams(), 0);
+        assert_eq!([room.in_account.unwrap(), room.own], free_and_own);
     }
 }

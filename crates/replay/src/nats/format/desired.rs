@@ -24,7 +24,8 @@ const KEEP_TERMINATED_KEY: &str = "redrive.dev/keep-terminated";
 /// The marker of the stream of recent messages.
 pub const SHARED_OWNER: &str = "shared";
 
-/// How long the DLQ refuses a second copy of a dead letter that was deleted in the meantime.
+/// How long the DLQ refuses a second copy of a dead letter that was deleted in the meantime. It is the server's
+/// default, unless the server has a lower limit.
 pub const DUPLICATE_WINDOW: Duration = Duration::from_secs(120);
 /// A repeated advisory is recognised for this number of ledger entries.
 pub const LEDGER_ENTRIES: u16 = 2048;
@@ -95,6 +96,8 @@ pub struct DesiredStreams<'a> {
     pub keeps_recent: bool,
     /// Other streams that capture advisories of the consumer. The server allows one stream for each subject.
     pub capturing: &'a [StreamInfo],
+    /// The existing ledger. The server has chosen its duplicate window, which therefore shows a lower limit.
+    pub ledger: Option<&'a StreamInfo>,
 }
 
 impl DesiredStreams<'_> {
@@ -113,7 +116,11 @@ impl DesiredStreams<'_> {
             }
             StreamRole::DeadLetters => {
                 config.subjects = self.name.dead_letter_subjects();
-                config.duplicate_window = config.duplicate_window.max(to_nanos(DUPLICATE_WINDOW));
+                // The server chooses the window of a new stream too.
+                if let (Some(_), Some(ledger)) = (existing, self.ledger) {
+                    let window = ledger.config.duplicate_window.min(to_nanos(DUPLICATE_WINDOW));
+                    config.duplicate_window = config.duplicate_window.max(window);
+                }
                 match self.replay_subject {
                     Some(subject) => {
                         config.metadata.insert(REPLAY_SUBJECT_KEY.to_owned(), subject.to_owned())

@@ -3,7 +3,7 @@
 //! Guarantees: a copy keeps the subject, the body and each header, with the order of its values. A header with which a
 //! producer instructs the server acts neither on the copy nor on its replay.
 
-pub mod account;
+mod account;
 mod advisory;
 mod application_stream;
 mod dead_letter;
@@ -15,15 +15,17 @@ mod names;
 mod replayed;
 pub mod rewinds;
 mod settings;
+pub mod sizes;
 mod stored;
 mod subject;
 #[cfg(test)]
 mod tests;
 mod time;
+mod transform;
 mod version;
 mod view;
 
-pub use self::account::{AccountInfo, AccountTier};
+pub use self::account::AccountInfo;
 pub use self::advisory::{Advisory, AdvisoryKind};
 pub use self::application_stream::may_name_failures;
 pub(crate) use self::dead_letter::{TERM_REASON, to_message};

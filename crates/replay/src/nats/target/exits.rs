@@ -44,6 +44,7 @@ impl ConsumerTarget {
             check_unknown_settings(config, &stream),
             self.check_consumer(query),
             self.check_replay_subject(query),
+            self.check_transform(&stream, subjects),
             self.check_fanout(query, subjects).filter(|_| !allows_fanout),
             self.check_collection(&stream),
             self.check_termination(&stream, subjects),
@@ -109,7 +110,7 @@ impl ConsumerTarget {
         let subject =
             self.context.replay_subject.as_ref().filter(|subject| !self.reaches_consumer(subject))?;
         let repair = match self.stream.config.captures(subject) {
-            true => "add it to the consumer's filter_subjects".to_owned(),
+            true => format!("add {:?} to the consumer's filter_subjects", self.stored_replay_subject()?),
             false => format!("add it to the subjects of the stream {:?}", self.name.stream()),
         };
         let cause = format!("does not reach the consumer {:?}", self.name.consumer());
@@ -118,6 +119,34 @@ impl ConsumerTarget {
             &cause,
             &repair,
         ))
+    }
+
+    /// The subject of a dead letter has passed the transform already, so a second pass must leave it as it is.
+    fn check_transform(&self, builder: &ExitBuilder<'_>, subjects: &OutgoingSubjects) -> Option<TargetExit> {
+        let transform = self.stream.config.subject_transform.as_ref()?;
+        if let Some(subject) = &self.context.replay_subject {
+            let cause =
+                format!("has a subject_transform whose result for the replaySubject {subject:?} is unknown");
+            let repair = "name a replaySubject that the transform does not match";
+            return transform
+                .transform(subject)
+                .is_none()
+                .then(|| builder.refuse("TargetTransforms", &cause, repair));
+        }
+        let mut changed = self.published_subjects(subjects);
+        changed.retain(|subject| transform.transform(subject).as_ref() != Some(subject));
+        if changed.is_empty() {
+            return None;
+        }
+        let cause = format!(
+            "has a subject_transform that can change subjects a second time ({})",
+            list_names(&changed)
+        );
+        let repair = match self.context.application_dlq {
+            Some(_) => EXPORT_REMEDY.to_owned(),
+            None => format!("set the pipeline's broker.nats.replaySubject, or {EXPORT_REMEDY}"),
+        };
+        Some(builder.refuse("TargetTransforms", &cause, &repair))
     }
 
     pub(super) fn keeps_terminated(&self) -> bool {
@@ -193,11 +222,6 @@ fn check_unfit_settings(config: &StreamConfig, builder: &ExitBuilder<'_>) -> Vec
         (config.mirror.is_some(), "TargetIsMirror", "is a mirror, and takes messages only from its origin"),
         (config.no_ack, "TargetUnconfirmed", "has no_ack, so it confirms no message"),
         (config.allow_msg_counter, "TargetCounts", "has allow_msg_counter, so a replay would count twice"),
-        (
-            config.subject_transform.is_some(),
-            "TargetTransforms",
-            "has a subject_transform, which could change a subject twice",
-        ),
     ];
     let unfit = settings.into_iter().filter(|(is_set, ..)| *is_set);
     unfit.map(|(_, check, cause)| builder.refuse(check, cause, EXPORT_REMEDY)).collect()

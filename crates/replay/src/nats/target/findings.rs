@@ -73,7 +73,7 @@ impl ConsumerTarget {
     }
 
     fn describe_subject(&self) -> PreflightFinding {
-        let message = match &self.context.replay_subject {
+        let message = match self.stored_replay_subject() {
             Some(subject) => format!("the consumer sees the subject {subject:?} instead of the original one"),
             None => "the messages keep their subjects, so core NATS subscribers get them again".to_owned(),
         };

@@ -76,9 +76,17 @@ impl ConsumerTarget {
         self.context.replay_subject.as_deref().unwrap_or(original)
     }
 
+    /// The `replaySubject` as consumers see it. [`Self::check_transform`] refuses one for which that is unknown.
+    fn stored_replay_subject(&self) -> Option<String> {
+        let subject = self.context.replay_subject.as_ref()?;
+        let transform = self.stream.config.subject_transform.as_ref();
+        Some(transform.and_then(|transform| transform.transform(subject)).unwrap_or_else(|| subject.clone()))
+    }
+
     /// Otherwise another stream gets the message, or this one confirms it and never delivers it.
     fn reaches_consumer(&self, subject: &str) -> bool {
-        self.stream.config.captures(subject) && self.consumer.config.receives(subject)
+        self.stream.config.captures(subject)
+            && self.consumer.config.receives(self.stored_replay_subject().as_deref().unwrap_or(subject))
     }
 
     /// Whether the consumer would get a message with this original subject and size.

@@ -26,7 +26,7 @@ impl OtherReceiver {
         Self { noun, name: name.to_owned(), filters: filters.into_iter().map(str::to_owned).collect() }
     }
 
-    fn receives_any(&self, subjects: &[&String]) -> bool {
+    fn receives_any(&self, subjects: &[String]) -> bool {
         self.filters.iter().any(|filter| subjects.iter().any(|subject| subjects_overlap(filter, subject)))
     }
 }
@@ -98,14 +98,15 @@ impl ConsumerTarget {
         Some(builder.refuse(FANOUT_CHECK, &cause, &repair))
     }
 
-    /// Filters that match everything that the run publishes.
-    pub(super) fn published_subjects<'a>(&'a self, subjects: &'a OutgoingSubjects) -> Vec<&'a String> {
-        if let Some(subject) = &self.context.replay_subject {
+    /// Filters that match everything that the run adds to the stream.
+    pub(super) fn published_subjects(&self, subjects: &OutgoingSubjects) -> Vec<String> {
+        if let Some(subject) = self.stored_replay_subject() {
             return vec![subject];
         }
         subjects
             .filters()
             .filter(|filter| !is_literal_subject(filter) || self.reaches_consumer(filter))
+            .cloned()
             .collect()
     }
 }

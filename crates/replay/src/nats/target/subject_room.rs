@@ -40,7 +40,7 @@ impl ConsumerTarget {
                 .map(|(_, count)| *count)
                 .max(),
         };
-        let fullest = self.published_subjects(subjects).into_iter().filter_map(count).max();
+        let fullest = self.published_subjects(subjects).iter().filter_map(count).max();
         without_reserve(self.stream.config.max_msgs_per_subject.unsigned_abs())
             .saturating_sub(fullest.unwrap_or_default())
     }

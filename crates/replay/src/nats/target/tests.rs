@@ -83,6 +83,9 @@ impl Replay {
 #[case(json!({"max_msgs_per_subject": 9}), "Warning TargetDropsHead")]
 #[case(json!({"max_msgs_per_subject": 1, "discard": "new", "discard_new_per_subject": true}), "")]
 #[case(json!({"subject_transform": {"src": ">", "dest": "x.>"}}), "Error TargetTransforms")]
+#[case(json!({"subject_transform": {"src": "o.b", "dest": "x"}}), "")]
+#[case(json!({"subject_transform": {"src": "*.*", "dest": "o.{{wildcard(2)}}"}}), "")]
+#[case(json!({"subject_transform": {"src": "o.*", "dest": "o.{{left(1,1)}}"}}), "Error TargetTransforms")]
 #[case(json!({"subjects": ["o.b"]}), "Error TargetUnroutable")]
 #[case(json!({"republish": {"dest": "x.>"}}), "Error TargetFanout")]
 #[case(json!({"republish": {"src": "o.b", "dest": "x"}}), "")]
@@ -94,6 +97,25 @@ impl Replay {
 #[case(json!({"max_msg_size": 62}), "Warning MessagesTooLarge")]
 fn stream_permits_a_replay_only_with_safe_settings(#[case] config: Value, #[case] wanted: &str) {
     assert_eq!(Replay::new(config, json!({})).problems(), wanted);
+}
+
+#[rstest]
+#[case("x.>", "x.o.r", "x.o.a", "")]
+#[case("x.>", "o.r", "x.o.a", "Error TargetUnroutable")]
+#[case("x.>", "x.o.r", "x.*.r", "Error TargetFanout")]
+#[case("{{random(2)}}.>", ">", "x.o.a", "Error TargetTransforms")]
+fn replay_subject_is_checked_as_the_stream_stores_it(
+    #[case] dest: &str,
+    #[case] own_filter: &str,
+    #[case] other_filter: &str,
+    #[case] wanted: &str,
+) {
+    let transform = json!({"subject_transform": {"src": ">", "dest": dest}});
+    let mut replay = Replay::new(transform, json!({"filter_subject": own_filter}));
+    let other = consumer("d", json!({"filter_subject": other_filter}));
+    replay.context().others = Ok(list_other_receivers(&replay.target.name, &[other], &[]));
+    replay.context().replay_subject = Some("o.r".to_owned());
+    assert_eq!(replay.problems(), wanted);
 }
 
 #[rstest]

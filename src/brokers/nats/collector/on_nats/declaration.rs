@@ -1,6 +1,8 @@
 //! Declaring, repairing and deleting streams loses no message, and changes only Redrive's streams.
 
-use redrive_testkit::nats::{Answer, Nats};
+use redrive_replay::plan::preflight::PreflightSeverity;
+use redrive_testkit::nats::{Answer, Nats, TestMessage};
+use redrive_testkit::patience::eventually;
 use rstest::rstest;
 use serde_json::json;
 
@@ -196,4 +198,48 @@ async fn recent_messages_are_collected_before_their_stream_is_removed() {
     stream.spec.keep_terminated = false;
     assert_eq!(stream.declare().await.changes[2].to_string(), format!("delete stream {RECENT}"));
     assert_eq!(stream.dead_letters().await, ["a"]);
+}
+
+/// The warnings, which `check` and the condition must share.
+async fn read_warnings(stream: &CollectedStream) -> String {
+    let [checked, declared] =
+        [stream.collector().findings(QUEUE).await.unwrap(), stream.declare().await.findings].map(
+            |findings| {
+                let warnings =
+                    findings.into_iter().filter(|finding| finding.severity > PreflightSeverity::Info);
+                String::from_iter(warnings.map(|finding| finding.message))
+            },
+        );
+    assert_eq!(checked, declared);
+    checked
+}
+
+#[rstest]
+#[tokio::test]
+async fn backlog_is_reported_while_it_outruns_the_recent_messages(
+    #[values("interest", "workqueue")] retention: &str,
+) {
+    let stream = CollectedStream::declared(retention, true).await;
+    stream.nats.update_stream(RECENT, json!({"max_bytes": 105_000})).await;
+    let mut published = 0;
+    let mut add_backlog = async |count: usize| {
+        stream.nats.publish(&vec![TestMessage::new("in.a", "x".repeat(10_000)); count]).await;
+        published += count as u64;
+        eventually("the messages are republished", async || {
+            let copied = stream.last_sequence(RECENT).await;
+            if copied == published { Ok(()) } else { Err(copied.to_string()) }
+        })
+        .await;
+    };
+
+    add_backlog(5).await;
+    assert_eq!(read_warnings(&stream).await, "");
+    add_backlog(4).await;
+    assert!(read_warnings(&stream).await.contains("about to outrun"));
+    add_backlog(2).await;
+    assert!(read_warnings(&stream).await.contains("have no copy"));
+
+    stream.nats.take("S", "c").await;
+    add_backlog(1).await;
+    assert_eq!(read_warnings(&stream).await, "");
 }

@@ -158,7 +158,7 @@ async fn check_pipeline(
             return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
         }
         BrokerStorage::Topics(topics) => {
-            kafka::check(&*client, topics, &pipeline, &arguments.cluster).await.map_err(explain)?
+            kafka::check(topics, &pipeline, &arguments.cluster).await.map_err(explain)?
         }
         BrokerStorage::LeasedQueues(queues) => {
             sqs::check_pipeline(queues, &pipeline, &arguments.cluster).await.map_err(explain)?

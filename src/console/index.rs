@@ -17,7 +17,7 @@ use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::rewrite::last_replay;
-use redrive_replay::framework::redelivery_warning;
+use redrive_replay::framework::{is_body_copy, redelivery_warning};
 use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
 use redrive_replay::inspection::story::CopyHistory;
@@ -275,8 +275,11 @@ impl MessageIndex {
             Some(listed) => listed.contains(name),
             None => !self.queue.frameworks.is_failure_header_in(&message.properties, name),
         };
-        let headers: Vec<_> =
-            message.properties.shown_headers().filter(|(name, _)| is_listed(name)).collect();
+        let headers: Vec<_> = message
+            .properties
+            .shown_headers()
+            .filter(|(name, _)| is_listed(name) && !is_body_copy(name))
+            .collect();
         let headers = headers.into_iter().filter_map(|(name, value)| {
             let value = value.printed().filter(|value| value.len() <= MAX_HEADER_BYTES)?;
             Some(self.share(&format!("{name}={value}")))

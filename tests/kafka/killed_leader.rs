@@ -1,4 +1,4 @@
-//! A replay on three nodes, of which one is killed.
+//! Three nodes, of which one can be killed.
 
 use std::collections::BTreeSet;
 
@@ -8,6 +8,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::command::{Ended, redrive};
+use crate::orders::Orders;
 
 const RECORDS: i32 = 1_500;
 const WINDOW: usize = 20;
@@ -21,6 +22,26 @@ impl Drop for Trio {
     fn drop(&mut self) {
         dev_kafka(&["trio", "down"]);
     }
+}
+
+#[tokio::test]
+async fn ledger_is_as_durable_as_its_topic_and_check_reports_one_that_is_not() {
+    let trio = Trio { addresses: dev_kafka(&["trio", "up"]) };
+    let orders = Orders::create_on(Kafka::at(&trio.addresses), &[]).await;
+    let Orders { kafka, dlt, ledger, .. } = &orders;
+    // More than the cluster's default.
+    kafka.set_config(dlt, "min.insync.replicas", "3").await;
+    orders.dead_letter(&["a"]).await;
+
+    orders.replay(&[]).succeeds();
+
+    assert_eq!(kafka.replicas(ledger).await, 3);
+    assert_eq!(kafka.config(ledger, "min.insync.replicas").await, "3");
+    orders.run("check", &[]).succeeds();
+
+    kafka.delete_topic(ledger).await;
+    kafka.create_replicated_topic(ledger, 1, &[("cleanup.policy", "compact")]).await;
+    assert_eq!(orders.run("check", &[]).has("raise its replicas from 1 to 3").code, 2);
 }
 
 #[tokio::test]

@@ -121,8 +121,11 @@ class Client:
     def leader(self, topic, partition):
         return self.all_topics()[topic].partitions[partition].leader
 
-    def create_topic(self, topic, partitions, configs):
-        results(self.admin.create_topics([admin.NewTopic(topic, partitions, config=dict(configs))]))
+    def replicas(self, topic: str) -> int:
+        return len(self.all_topics()[topic].partitions[0].replicas)
+
+    def create_topic(self, topic, partitions, configs, replicas: int = -1):
+        results(self.admin.create_topics([admin.NewTopic(topic, partitions, replicas, config=dict(configs))]))
         wait_until(lambda: topic in self.all_topics())
         ends = {kafka.TopicPartition(topic, number): admin.OffsetSpec.latest() for number in range(partitions)}
         wait_until(lambda: results(self.admin.list_offsets(ends)))

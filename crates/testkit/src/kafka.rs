@@ -227,6 +227,15 @@ impl Kafka {
         self.call(json!(["create_topic", topic, partitions, configs])).await
     }
 
+    /// With one partition.
+    pub async fn create_replicated_topic(&self, topic: &str, replicas: u16, configs: &[(&str, &str)]) {
+        self.call(json!(["create_topic", topic, 1, configs, replicas])).await
+    }
+
+    pub async fn replicas(&self, topic: &str) -> u16 {
+        self.call(json!(["replicas", topic])).await
+    }
+
     /// Does nothing if the topic is missing.
     pub async fn delete_topic(&self, topic: &str) {
         self.call(json!(["delete_topic", topic])).await

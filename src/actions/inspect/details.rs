@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use redrive_replay::cause::header_spread::HeaderStatistics;
 use redrive_replay::dead_letter::trace_link::{TraceUrl, trace_id};
-use redrive_replay::framework::{FrameworkTable, counted_headers};
+use redrive_replay::framework::{FrameworkTable, counted_headers, is_body_copy};
 use redrive_replay::inspection::body_traits::BodyStatistics;
 use redrive_replay::message::{HeaderValue, Message};
 use redrive_replay::payload::Payload;
@@ -59,6 +59,7 @@ impl CauseDetails {
         let headers = message.properties.shown_headers().take_while(|_| self.shows_all_headers);
         headers.filter(|(name, _)| {
             !self.visible_headers.contains(*name)
+                && !is_body_copy(name)
                 && !self.frameworks.is_failure_header_in(&message.properties, name)
         })
     }

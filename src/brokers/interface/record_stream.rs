@@ -1,6 +1,7 @@
 //! The stream that keeps the audit records of all replays.
 
 use futures::future::BoxFuture;
+use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::error::{BrokerError, ErrorSource};
 
@@ -26,6 +27,11 @@ pub(crate) trait RecordStream: Send + Sync {
     /// Whether the stream takes records.
     fn check(&self) -> BoxFuture<'_, Result<(), RecordStreamError>> {
         Box::pin(async move { self.append("", Vec::new()).await })
+    }
+
+    /// Whether the existing stream survives fewer failures than the dead letters on its broker.
+    fn compare_durability(&self) -> BoxFuture<'_, Result<Option<PreflightFinding>, RecordStreamError>> {
+        Box::pin(async { Ok(None) })
     }
 }
 

@@ -41,6 +41,13 @@ pub(crate) trait DeadLetterTopics: Send + Sync {
         work_topic: Option<&'a str>,
     ) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>>;
 
+    /// Whether an existing ledger survives fewer failures of brokers than its dead-letter topic.
+    fn compare_durability<'a>(
+        &'a self,
+        ledger: &'a str,
+        topic: &'a str,
+    ) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>>;
+
     /// The members of the groups that read a topic; `None` if the user may not see them.
     fn count_consumers<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Option<u64>, BrokerError>>;
 }

@@ -4,15 +4,19 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, try_join_all};
 use redrive_replay::kafka::record::NewRecord;
-use redrive_replay::kafka::topic::TopicLookup;
+use redrive_replay::kafka::topic::{TopicDurability, TopicLookup};
+use redrive_replay::plan::preflight::PreflightFinding;
 use tokio::sync::Mutex;
 
 use super::client::{Operation, RecordProducer};
 use super::cluster_view::ClusterView;
+use super::discovery::discover_topics;
 use crate::brokers::interface::{ALL_KEYS, BrokerError, RecordStream, RecordStreamError};
 
 const CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")];
+
+const MAX_COMPARED_TOPICS: usize = 100;
 
 pub(crate) struct AuditTopic {
     cluster: Arc<ClusterView>,
@@ -26,12 +30,26 @@ impl AuditTopic {
         Self { cluster, name: name.to_owned(), producer: Mutex::default() }
     }
 
+    /// The dead-letter topics of this cluster that the user can see.
+    async fn read_dead_letter_topics(&self) -> Result<Vec<TopicDurability>, BrokerError> {
+        let mut topics = discover_topics(&self.cluster).await?;
+        topics.retain(|topic| topic.is_dead_letter_queue);
+        let mut found = Vec::new();
+        for topic in topics.iter().take(MAX_COMPARED_TOPICS) {
+            match self.cluster.client.read_durability(&topic.name).await {
+                Err(BrokerError::NotFound { .. } | BrokerError::Forbidden { .. }) => {}
+                durability => found.push(durability?),
+            }
+        }
+        Ok(found)
+    }
+
     /// Creates the topic if it is missing.
     async fn prepare(&self) -> Result<(), RecordStreamError> {
         let client = &self.cluster.client;
         let mut topic = self.cluster.find_topic(&self.name).await?;
         if topic == TopicLookup::Missing {
-            client.create_topic(&self.name, 1, &CONFIGS).await?;
+            client.create_topic(&self.name, &CONFIGS, &self.read_dead_letter_topics().await?).await?;
             topic = TopicLookup::Found(self.cluster.read_facts(&self.name).await?);
         }
         if !topic.found().is_some_and(|facts| facts.may_write) {
@@ -103,5 +121,12 @@ impl RecordStream for AuditTopic {
 
     fn check(&self) -> BoxFuture<'_, Result<(), RecordStreamError>> {
         Box::pin(self.prepare())
+    }
+
+    fn compare_durability(&self) -> BoxFuture<'_, Result<Option<PreflightFinding>, RecordStreamError>> {
+        Box::pin(async move {
+            let own = self.cluster.client.read_durability(&self.name).await?;
+            Ok(own.compare_with_all(&self.read_dead_letter_topics().await?))
+        })
     }
 }

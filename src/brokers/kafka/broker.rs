@@ -22,8 +22,8 @@ use super::config::KafkaEndpoint;
 use super::context::OtherTopics;
 use super::depth_history::read_depth_history;
 use super::discovery::{count_failure_topics, count_topics, discover_topics};
-use super::ledger::DeadLetterTopic;
-use super::ledger_state::to_ledger_state;
+use super::ledger::{DeadLetterTopic, LedgerStatus};
+use super::ledger_state::{admin_commands, needs_administrator, to_ledger_state};
 use super::queue::OpenTopic;
 use super::transfer::KafkaTransfer;
 use super::writer::{TopicWriter, open_room};
@@ -68,6 +68,16 @@ impl Kafka {
 
     pub(crate) fn audit_topic(&self, name: &str) -> AuditTopic {
         AuditTopic::new(self.cluster.clone(), name)
+    }
+
+    async fn describe_ledger(&self, topic: &str, status: LedgerStatus) -> Result<LedgerState, BrokerError> {
+        let client = &self.cluster.client;
+        let mut commands = None;
+        if needs_administrator(&status) {
+            commands =
+                Some(admin_commands(&status, &client.read_durability(topic).await?, client.endpoint()));
+        }
+        Ok(to_ledger_state(status, commands))
     }
 
     async fn check_dead_letter_topic(
@@ -242,7 +252,7 @@ impl DeadLetterTopics for Kafka {
     fn ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>> {
         Box::pin(async move {
             let status = self.dead_letter_topic(topic).ledger_status().await?;
-            Ok(to_ledger_state(status, self.cluster.client.endpoint()))
+            self.describe_ledger(topic, status).await
         })
     }
 
@@ -257,7 +267,7 @@ impl DeadLetterTopics for Kafka {
     fn prepare_ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>> {
         Box::pin(async move {
             let status = self.dead_letter_topic(topic).create_ledger().await?;
-            Ok(to_ledger_state(status, self.cluster.client.endpoint()))
+            self.describe_ledger(topic, status).await
         })
     }
 
@@ -284,6 +294,17 @@ impl DeadLetterTopics for Kafka {
         work_topic: Option<&'a str>,
     ) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>> {
         Box::pin(self.check_dead_letter_topic(topic, work_topic))
+    }
+
+    fn compare_durability<'a>(
+        &'a self,
+        ledger: &'a str,
+        topic: &'a str,
+    ) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>> {
+        Box::pin(async move {
+            let client = &self.cluster.client;
+            Ok(client.read_durability(ledger).await?.compare(&client.read_durability(topic).await?))
+        })
     }
 
     fn count_consumers<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Option<u64>, BrokerError>> {

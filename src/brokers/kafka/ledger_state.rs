@@ -1,16 +1,20 @@
 //! The state of a ledger for commands and the console. Pure.
 
+use redrive_replay::kafka::topic::{MIN_IN_SYNC_CONFIG, TopicDurability};
 use redrive_topology::names::shell_word;
 
 use super::config::KafkaEndpoint;
 use super::ledger::{LEDGER_CONFIGS, LedgerAccess, LedgerStatus};
 use crate::brokers::interface::LedgerState;
 
-pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) -> LedgerState {
-    let is_forbidden = matches!(
+pub(super) fn needs_administrator(status: &LedgerStatus) -> bool {
+    matches!(
         status.access,
         LedgerAccess::ReadOnly | LedgerAccess::Missing | LedgerAccess::Refused(_) | LedgerAccess::Hidden
-    );
+    )
+}
+
+pub(super) fn to_ledger_state(status: LedgerStatus, admin_commands: Option<Vec<String>>) -> LedgerState {
     LedgerState {
         id: status.topic_id.clone(),
         is_missing: matches!(
@@ -19,7 +23,7 @@ pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) ->
         ),
         refusal: status.refusal(),
         is_hidden: matches!(status.access, LedgerAccess::Hidden),
-        admin_commands: is_forbidden.then(|| admin_commands(&status, endpoint)),
+        admin_commands,
         has_history: status.start.is_some(),
         settled: status.settled,
         only_in_file: status.only_in_file,
@@ -30,14 +34,25 @@ pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) ->
     }
 }
 
-fn admin_commands(status: &LedgerStatus, endpoint: &KafkaEndpoint) -> Vec<String> {
+pub(super) fn admin_commands(
+    status: &LedgerStatus,
+    dead_letters: &TopicDurability,
+    endpoint: &KafkaEndpoint,
+) -> Vec<String> {
     let place = format!(
         "--bootstrap-server {} --command-config admin.properties --topic {}",
         shell_word(&endpoint.address()),
         shell_word(&status.topic)
     );
     let count = if matches!(status.access, LedgerAccess::Refused(_)) { 1 } else { LEDGER_CONFIGS.len() };
-    let configs = LEDGER_CONFIGS.map(|(name, value)| format!("--config {name}={value}"))[..count].join(" ");
+    let mut configs =
+        LEDGER_CONFIGS.map(|(name, value)| format!("--config {name}={value}"))[..count].join(" ");
+    if let Some(count) = dead_letters.min_in_sync.filter(|count| *count > 1) {
+        configs += &format!(" --config {MIN_IN_SYNC_CONFIG}={count}");
+    }
+    if dead_letters.replicas > 1 {
+        configs += &format!(" --replication-factor {}", dead_letters.replicas);
+    }
     let principal = format!("User:{}", endpoint.user());
     vec![
         format!("kafka-topics.sh {place} --create --if-not-exists --partitions 1 {configs}"),
@@ -46,4 +61,33 @@ fn admin_commands(status: &LedgerStatus, endpoint: &KafkaEndpoint) -> Vec<String
             shell_word(&principal)
         ),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::brokers::kafka::config::ClientConfig;
+
+    #[test]
+    fn administrator_creates_a_ledger_that_is_as_durable_as_the_dead_letters() {
+        let status = LedgerStatus {
+            topic: "orders-dlt.redrive".to_owned(),
+            access: LedgerAccess::Missing,
+            topic_id: None,
+            file: None,
+            start: None,
+            settled: 0,
+            only_in_file: 0,
+            of_other_groups: 0,
+            claimed_by: None,
+        };
+        let dead_letters =
+            TopicDurability { replicas: 3, min_in_sync: Some(2), ..TopicDurability::default() };
+        let endpoint = ClientConfig::from_file(Some("127.0.0.1:9092"), None, &[]).unwrap().endpoint;
+        let commands = admin_commands(&status, &dead_letters, &endpoint);
+        assert!(
+            commands[0].ends_with("--config min.insync.replicas=2 --replication-factor 3"),
+            "{commands:?}"
+        );
+    }
 }

@@ -18,6 +18,7 @@ mod placement;
 mod plan_check;
 mod queue;
 pub(crate) mod registry;
+mod retry_topics;
 pub(crate) mod session;
 mod target_watch;
 mod transfer;

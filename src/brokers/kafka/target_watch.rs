@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use redrive_replay::exits::{ExitQuery, TargetExit, TargetUse};
-use redrive_replay::kafka::topic::{TopicLookup, find_retry_topics, list_topic_exits, originals_problem};
+use redrive_replay::kafka::topic::{TopicLookup, list_topic_exits, originals_problem};
 use redrive_replay::words::BrokerWords;
 
 use super::cluster_view::ClusterView;
+use super::retry_topics::list_retry_topics;
 use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::polled_target::{PolledWatch, TargetReader};
 
@@ -22,11 +23,8 @@ impl TopicWatch {
         if let Some(target) =
             query.target.only_queue(&[]).filter(|_| query.target_use == TargetUse::Consumption)
         {
-            let topics = cluster.list_topics().await?;
-            for (topic, delay) in find_retry_topics(&target, query.work_queue.as_deref(), &topics) {
-                if !query.failure_queues.contains(&topic) {
-                    watch.add_delay_queue(topic, delay);
-                }
+            for (topic, delay) in list_retry_topics(&cluster, &target, query).await? {
+                watch.add_delay_queue(topic, delay);
             }
         }
         Ok(watch)

@@ -192,7 +192,12 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
                 format!("{error}. If only pods reach it, the plan of a replay checks it: use --dry-run");
             return Ok(CheckedPart::new(part, PartState::NotChecked, message));
         }
-        address.to_client(&guard).check().await?;
+        let stream = address.to_client(&guard);
+        stream.check().await?;
+        if let Some(mut finding) = stream.compare_durability().await? {
+            finding.message = format!("{address} accepts records, but {}", finding.message);
+            return Ok(CheckedPart::of_finding(part, &finding));
+        }
         Ok(CheckedPart::new(part, PartState::Works, format!("{address} accepts records")))
     };
     check.await.unwrap_or_else(|error: AuditStreamCheckError| {

@@ -5,7 +5,7 @@ use redrive_replay::plan::preflight::PreflightSeverity;
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
 use crate::api::{RetryPipeline, RetryPipelineSpec};
-use crate::brokers::interface::{Broker, BrokerError, BrokerStorage, DeadLetterTopics, LedgerState};
+use crate::brokers::interface::{BrokerError, BrokerStorage, DeadLetterTopics, LedgerState};
 use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
@@ -13,7 +13,6 @@ use crate::cli::cluster::Cluster;
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
 
 pub(super) async fn check(
-    broker: &dyn Broker,
     topics: &dyn DeadLetterTopics,
     pipeline: &RetryPipeline,
     cluster: &Cluster,
@@ -21,7 +20,7 @@ pub(super) async fn check(
     let spec = &pipeline.spec;
     let topic = spec.dead_letter_name();
     let mut parts = check_topic(topics, &topic, Some(&spec.source.queue.name)).await?;
-    parts.extend(broker.storage().ledger(&topic).await.transpose().map(describe_ledger));
+    parts.extend(check_ledger(topics, &topic, topics.ledger(&topic).await).await);
     parts.push(check_consumers(topics, spec).await);
     Ok(PipelineCheckReport::new(pipeline, parts, cluster))
 }
@@ -40,14 +39,16 @@ pub(super) async fn check_broker(
                 check_topic(topics, &topic.name, topic.routes.work_queues.first().map(String::as_str))
                     .await?,
             );
-            parts.push(match topics.ledger(&topic.name).await {
-                Ok(LedgerState { is_missing: true, refusal: None, name, .. }) => CheckedPart::new(
-                    "ledger",
-                    PartState::Works,
-                    format!("the first replay can create {name}"),
-                ),
-                ledger => describe_ledger(ledger),
-            });
+            match topics.ledger(&topic.name).await {
+                Ok(LedgerState { is_missing: true, refusal: None, name, .. }) => {
+                    parts.push(CheckedPart::new(
+                        "ledger",
+                        PartState::Works,
+                        format!("the first replay can create {name}"),
+                    ))
+                }
+                ledger => parts.extend(check_ledger(topics, &topic.name, ledger).await),
+            }
         }
     }
     match only_topic {
@@ -77,6 +78,25 @@ async fn check_topic(
     }
     parts.extend(findings.iter().map(|finding| CheckedPart::of_finding(DEAD_LETTER_TOPIC, finding)));
     Ok(parts)
+}
+
+async fn check_ledger(
+    topics: &dyn DeadLetterTopics,
+    topic: &str,
+    ledger: Result<LedgerState, BrokerError>,
+) -> Vec<CheckedPart> {
+    let durability = match &ledger {
+        Ok(ledger) if !ledger.is_missing && !ledger.is_hidden => {
+            topics.compare_durability(&ledger.name, topic).await
+        }
+        _ => Ok(None),
+    };
+    let mut parts = vec![describe_ledger(ledger)];
+    match durability {
+        Ok(finding) => parts.extend(finding.map(|finding| CheckedPart::of_finding("ledger", &finding))),
+        Err(error) => parts.push(CheckedPart::new("ledger", PartState::NotChecked, error)),
+    }
+    parts
 }
 
 fn describe_ledger(ledger: Result<LedgerState, BrokerError>) -> CheckedPart {

@@ -14,11 +14,12 @@ use crate::cli::manifest::Manifest;
 const DEFAULT_MAX_MESSAGE_BYTES: u64 = 1_048_588;
 const RETENTION_MILLIS: u64 = 30 * 24 * 60 * 60 * 1_000;
 
-const NOTES: [&str; 5] = [
+const NOTES: [&str; 6] = [
     "Not compared with a broker: `redrive check PIPELINE` checks the existing topics.",
     "Set the label strimzi.io/cluster, and apply these manifests in the namespace of your Kafka.",
     "A manifest replaces the settings of an existing topic: keep a longer retention.ms.",
     "The sizes assume that the work topic has Kafka's default of max.message.bytes.",
+    "Give the ledger at least the replicas and min.insync.replicas of the dead-letter topic.",
     "The operator creates the ledger itself if its user may.",
 ];
 

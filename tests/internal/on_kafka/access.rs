@@ -26,7 +26,7 @@ async fn each_missing_acl_is_named() {
     assert_eq!(topic.allows(Operation::Write), Some(false));
     assert!(!client.list_groups().await.unwrap().is_complete);
     assert_needs(client.topic_configs(&name).await, "DescribeConfigs on topic");
-    assert_needs(client.create_topic(&kafka.name("new"), 1, &[]).await, "Create on topic");
+    assert_needs(client.create_topic(&kafka.name("new"), &[], &[]).await, "Create on topic");
     assert_needs(client.describe_group(&kafka.name("billing")).await, "Describe on group");
     assert_needs(client.committed_offsets(&kafka.name("billing"), &topic).await, "Describe on group");
     let producer = client.producer().await.unwrap();

@@ -2,6 +2,7 @@
 
 mod access;
 mod logins;
+mod own_topics;
 mod reading;
 mod writing;
 

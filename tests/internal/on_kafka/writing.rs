@@ -119,8 +119,8 @@ async fn topic_is_created_only_on_request() {
     assert!(matches!(client.describe_topic(&topic).await, Err(BrokerError::NotFound { .. })));
     assert!(matches!(client.topic_configs(&topic).await, Err(BrokerError::NotFound { .. })));
 
-    assert!(client.create_topic(&topic, 2, &[("cleanup.policy", "compact")]).await.unwrap());
-    assert!(!client.create_topic(&topic, 1, &[]).await.unwrap());
+    client.create_topic(&topic, &[("cleanup.policy", "compact")], &[]).await.unwrap();
+    client.create_topic(&topic, &[], &[]).await.unwrap();
     assert_eq!(client.topic_configs(&topic).await.unwrap()["cleanup.policy"], "compact");
     assert!(client.list_topics().await.unwrap().contains(&topic));
 }

@@ -85,6 +85,17 @@ pub(crate) fn is_record_error_text(header: &str) -> bool {
     NAMES.contains(header)
 }
 
+/// Quarkus adds these headers to a record that it can't deserialize. While they exist, its dead letters take the key and
+/// the value from them (`KafkaDeadLetterSerializationHandler.java`), whatever the record has.
+pub(crate) fn is_deserialization_header(header: &str) -> bool {
+    header.starts_with("deserialization-failure-")
+}
+
+/// Whether a header repeats the key or the value of its record, and must be hidden with them.
+pub fn is_body_copy(header: &str) -> bool {
+    is_deserialization_header(header) && header.ends_with("-data")
+}
+
 const NO_COLUMNS: RecordColumns = RecordColumns {
     partition: None,
     groups: &[],

@@ -20,7 +20,8 @@ use crate::cause::CauseVariant;
 use crate::dead_letter::broker_rules::remove_earlier_values;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::framework::{
-    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, all_record_rows, is_record_error_text, service_row,
+    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, all_record_rows, is_body_copy, is_record_error_text,
+    service_row,
 };
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, Properties};
@@ -56,6 +57,14 @@ pub struct ExportRules {
     pub headers: Option<Vec<String>>,
     /// Whether bodies are permitted.
     pub with_bodies: bool,
+}
+
+impl ExportRules {
+    /// The headers of failures need no permission.
+    pub(crate) fn permits_header(&self, name: &str) -> bool {
+        self.headers.as_ref().is_none_or(|listed| listed.iter().any(|listed| listed == name))
+            && (self.with_bodies || !is_body_copy(name))
+    }
 }
 
 /// The key `unfinishedDiscard`, which the last line of an archive carries until its replay or discard has ended. Released
@@ -97,12 +106,11 @@ impl ExportedMessage {
         frameworks: &FrameworkTable,
     ) -> Self {
         let is_permitted = |name: &String| {
-            rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
-                || frameworks.is_failure_header_in(&message.properties, name)
+            rules.permits_header(name) || frameworks.is_failure_header_in(&message.properties, name)
         };
         let names = message.properties.shown_headers().map(|(name, _)| name);
         let omitted_headers: Vec<String> = names.filter(|name| !is_permitted(name)).cloned().collect();
-        if rules.headers.is_some() {
+        if rules.headers.is_some() || !omitted_headers.is_empty() {
             let is_omitted =
                 |name: &str| omitted_headers.binary_search_by(|omitted| omitted.as_str().cmp(name)).is_ok();
             // A header without a name can't be listed.

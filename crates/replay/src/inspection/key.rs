@@ -109,10 +109,7 @@ impl KeyLocation {
     pub fn is_visible(&self, rules: &ExportRules, frameworks: &FrameworkTable) -> bool {
         match self {
             Self::Body(_) | Self::RecordKey => rules.with_bodies,
-            Self::Header(name) => {
-                frameworks.is_failure_header(name)
-                    || rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
-            }
+            Self::Header(name) => frameworks.is_failure_header(name) || rules.permits_header(name),
         }
     }
 

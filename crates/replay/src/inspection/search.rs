@@ -202,7 +202,7 @@ impl SearchableText {
         }
         for (name, value) in properties.shown_headers() {
             let is_failure = context.frameworks.is_failure_header_in(properties, name);
-            if is_failure || rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) {
+            if is_failure || rules.permits_header(name) {
                 text.add_header(name, value, is_failure, context.frameworks);
             } else {
                 text.gaps.hidden_headers = 1;

@@ -1,5 +1,6 @@
 //! Kafka's records, and the settings with which a topic loses them.
 
+pub mod delayed_retries;
 pub(crate) mod names;
 pub mod outgoing;
 mod partitioning;

@@ -73,11 +73,33 @@ impl KafkaCall<'_> {
         format!("{verb} {}", self.resource())
     }
 
+    /// The action of Amazon MSK that stands for the ACL.
+    fn iam_action(self) -> &'static str {
+        match self {
+            Self::Topic(Operation::Read, _) => "ReadData",
+            Self::Topic(Operation::Write, _) => "WriteData",
+            Self::Topic(Operation::Create, _) => "CreateTopic",
+            Self::Topic(Operation::Describe, _) => "DescribeTopic",
+            Self::Topic(Operation::DescribeConfigs, _) => "DescribeTopicDynamicConfiguration",
+            Self::DescribeGroup(_) => "DescribeGroup",
+            Self::DescribeCluster => "DescribeCluster",
+        }
+    }
+
     pub(super) fn forbidden(self, endpoint: &KafkaEndpoint) -> BrokerError {
+        if uses_iam(endpoint) {
+            let reason =
+                format!("it needs the IAM action kafka-cluster:{} on {}", self.iam_action(), self.resource());
+            return self.forbidden_because(endpoint, reason);
+        }
         let mut reason = format!("it needs the ACL {} on {}", self.operation(), self.resource());
         if matches!(self, Self::Topic(Operation::Describe, _)) {
             reason.push_str(", which Read and Write include");
         }
+        self.forbidden_because(endpoint, reason)
+    }
+
+    fn forbidden_because(self, endpoint: &KafkaEndpoint, reason: String) -> BrokerError {
         tracing::debug!(action = self.action(), reason, "an ACL is missing");
         BrokerError::Forbidden { username: endpoint.user(), action: self.action(), reason }
     }
@@ -108,6 +130,15 @@ impl KafkaCall<'_> {
 
     fn explain_code(self, endpoint: &KafkaEndpoint, code: ErrorCode, message: &str) -> BrokerError {
         match code {
+            // Unlike the ACL Write, the action for a topic does not include a producer id.
+            ErrorCode::ClusterAuthorizationFailed if uses_iam(endpoint) && self.operation() == Operation::Write => {
+                let reason = format!(
+                    "it needs the IAM actions kafka-cluster:WriteDataIdempotently on the cluster, and \
+                     kafka-cluster:WriteData on {}",
+                    self.resource()
+                );
+                self.forbidden_because(endpoint, reason)
+            }
             // A user who may write to no topic gets no producer id, with the cluster's error.
             ErrorCode::TopicAuthorizationFailed
             | ErrorCode::GroupAuthorizationFailed
@@ -126,6 +157,10 @@ impl KafkaCall<'_> {
             code => self.refused(code, format!("{code:?} {message}").trim_end()),
         }
     }
+}
+
+fn uses_iam(endpoint: &KafkaEndpoint) -> bool {
+    matches!(endpoint.sasl, Some(Sasl::Iam(_)))
 }
 
 /// The only negative code, an unknown error, becomes 0.
@@ -206,4 +241,33 @@ fn explain_tls(error: &rustls::Error) -> Cow<'static, str> {
 /// As [`tls::find`], and also inside the shared I/O errors of the library.
 fn find_cause<'a, T: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<&'a T> {
     tls::find(error).or_else(|| find_cause(&**tls::find::<Arc<io::Error>>(error)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+    use crate::brokers::kafka::config::ClientConfig;
+
+    const IAM: &str = "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM";
+
+    #[rstest]
+    #[case(IAM, ErrorCode::ClusterAuthorizationFailed, "kafka-cluster:WriteDataIdempotently on the cluster")]
+    #[case(IAM, ErrorCode::TopicAuthorizationFailed, "the IAM action kafka-cluster:WriteData on topic")]
+    #[case("", ErrorCode::ClusterAuthorizationFailed, "the ACL Write on topic")]
+    fn refused_write_names_the_right_of_its_login(
+        #[case] config: &str,
+        #[case] code: ErrorCode,
+        #[case] right: &str,
+    ) {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, config).unwrap();
+        // The name only gives the region: nothing connects.
+        let address = "b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com:9098";
+        let endpoint = ClientConfig::from_file(Some(address), Some(file.path()), &[]).unwrap().endpoint;
+        let call = KafkaCall::Topic(Operation::Write, "orders");
+        let error = call.to_broker_error(&endpoint, KrafkaError::broker(code, "")).to_string();
+        assert!(error.contains(right), "{error}");
+    }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use krafka::KrafkaError;
 use krafka::admin::{ConfigResource, CreateTopicsOptions, DescribeConfigsOptions, NewTopic};
 use krafka::error::ErrorCode;
+use redrive_replay::kafka::topic::{TopicDurability, list_durability_requests};
 use tokio::time::{Instant, sleep};
 
 use super::connection::{KafkaClient, RETRY_DELAY, RETRY_PERIOD, admin};
@@ -49,14 +50,30 @@ impl KafkaClient {
         .await
     }
 
-    /// Returns once the topic has leaders, with `false` if it existed already.
+    pub(crate) async fn read_durability(&self, topic: &str) -> Result<TopicDurability, BrokerError> {
+        let described = self.describe_topic(topic).await?;
+        Ok(TopicDurability::new(topic, described.replicas, &self.known_configs(&described).await?))
+    }
+
+    /// Creates a topic with one partition, unless it exists, and returns once that has a leader. The topic is at least as
+    /// durable as `dead_letters`, as far as the broker accepts that.
     pub(crate) async fn create_topic(
         &self,
         topic: &str,
-        partitions: i32,
         configs: &[(&str, &str)],
-    ) -> Result<bool, BrokerError> {
-        let is_new = self.request_topic(topic, partitions, configs, CreateTopicsOptions::default()).await?;
+        dead_letters: &[TopicDurability],
+    ) -> Result<(), BrokerError> {
+        let mut result = Ok(());
+        for request in list_durability_requests(dead_letters) {
+            let added = request.configs.iter().map(|(name, value)| (*name, value.as_str()));
+            let configs = Vec::from_iter(configs.iter().copied().chain(added));
+            result =
+                self.request_topic(topic, request.replicas, &configs, CreateTopicsOptions::default()).await;
+            if !matches!(result, Err(BrokerError::Refused { .. })) {
+                break;
+            }
+        }
+        result?;
         let deadline = Instant::now() + RETRY_PERIOD;
         loop {
             let offsets =
@@ -66,7 +83,7 @@ impl KafkaClient {
                     tracing::debug!(%error, topic, "waiting for the leaders of a new topic");
                     sleep(RETRY_DELAY).await;
                 }
-                result => return result.map(|_| is_new),
+                result => return result.map(drop),
             }
         }
     }
@@ -79,8 +96,8 @@ impl KafkaClient {
     ) -> Result<TopicCreation<'a>, BrokerError> {
         loop {
             let options = CreateTopicsOptions::default().validate_only(true);
-            match self.request_topic(topic, 1, configs, options).await {
-                Ok(_) => return Ok(TopicCreation::Possible(configs)),
+            match self.request_topic(topic, None, configs, options).await {
+                Ok(()) => return Ok(TopicCreation::Possible(configs)),
                 Err(BrokerError::Forbidden { .. }) => return Ok(TopicCreation::Forbidden),
                 Err(BrokerError::Refused { .. }) if configs.len() > 1 => {
                     configs = &configs[..configs.len() - 1]
@@ -94,20 +111,21 @@ impl KafkaClient {
     async fn request_topic(
         &self,
         topic: &str,
-        partitions: i32,
+        replicas: Option<u16>,
         configs: &[(&str, &str)],
         options: CreateTopicsOptions,
-    ) -> Result<bool, BrokerError> {
+    ) -> Result<(), BrokerError> {
         self.call(KafkaCall::Topic(Operation::Create, topic), |kafka| async move {
             check_name(topic)?;
-            let mut request = NewTopic::new(topic, partitions, DEFAULT_REPLICATION)?;
+            let mut request =
+                NewTopic::new(topic, 1, replicas.map_or(DEFAULT_REPLICATION, u16::cast_signed))?;
             for (name, value) in configs {
                 request = request.with_config(*name, *value);
             }
             let mut results = admin(&kafka).create_topics([request], options).await?;
             match results.remove(topic).ok_or_else(incomplete_response)? {
-                Err(KrafkaError::Broker { code: ErrorCode::TopicAlreadyExists, .. }) => Ok(false),
-                result => result.map(|()| true),
+                Err(KrafkaError::Broker { code: ErrorCode::TopicAlreadyExists, .. }) => Ok(()),
+                result => result,
             }
         })
         .await

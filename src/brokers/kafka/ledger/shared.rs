@@ -185,14 +185,17 @@ impl SharedLedger {
     async fn create_topic(&self) -> Result<TopicCreation<'static>, BrokerError> {
         let creation = self.client.check_creation(&self.name, &LEDGER_CONFIGS).await?;
         let TopicCreation::Possible(configs) = creation else { return Ok(creation) };
-        let created = match self.client.create_topic(&self.name, 1, configs).await {
-            Err(BrokerError::Refused { .. }) => self.client.create_topic(&self.name, 1, &configs[..1]).await,
+        let dead_letters = [self.client.read_durability(&self.contents.about.topic).await?];
+        let created = match self.client.create_topic(&self.name, configs, &dead_letters).await {
+            Err(BrokerError::Refused { .. }) => {
+                self.client.create_topic(&self.name, &configs[..1], &dead_letters).await
+            }
             created => created,
         };
         match created {
             Err(BrokerError::Forbidden { .. }) => Ok(TopicCreation::Forbidden),
             Err(BrokerError::Refused { reason, .. }) => Ok(TopicCreation::Refused(reason)),
-            created => created.map(|_| creation),
+            created => created.map(|()| creation),
         }
     }
 

@@ -2,7 +2,9 @@
 
 use super::failure::{RecordSource, original_key};
 use super::rewrite::{ARRIVAL_TIMESTAMP, ORIGIN_PARTITION, ORIGIN_TIMESTAMP, keep_timestamp, read_partition};
-use crate::framework::{FrameworkColumn, FrameworkFormat, FrameworkTable, all_record_rows, record_rows};
+use crate::framework::{
+    FrameworkColumn, FrameworkFormat, FrameworkTable, all_record_rows, is_deserialization_header, record_rows,
+};
 use crate::message::broker::RESERVED_HEADER;
 use crate::message::kafka_view::RecordView;
 use crate::message::{Message, Properties};
@@ -48,7 +50,9 @@ pub(crate) fn prepare_replay(properties: &mut Properties, target: &str, with_ret
         }
         let is_kept =
             keeps_origin && current.iter().any(|row| is_written_by(row, name) && !row.has_error_in(name));
-        name == ARRIVAL_TIMESTAMP || !is_kept && writers.iter().any(|row| is_written_by(row, name))
+        name == ARRIVAL_TIMESTAMP
+            || is_deserialization_header(name)
+            || !is_kept && writers.iter().any(|row| is_written_by(row, name))
     };
     let view = RecordView::of(properties).unwrap_or_default();
     let reserved =

@@ -11,7 +11,7 @@ use crate::dead_letter::rewrite::{PublishAddress, Purpose, Wire, replays, rewrit
 use crate::edit::MessageEdit;
 use crate::framework::{FrameworkColumn, FrameworkTable, RowSuggestion};
 use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
-use crate::inspection::search::SearchableText;
+use crate::inspection::search::{SearchableText, TextSearch};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::id::replay_id;
 use crate::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
@@ -255,6 +255,29 @@ fn replay_removes_the_origin_and_resets_retry_topics_only_for_retries(
     }
     published.retain(|header| !header.name.starts_with("x-redrive-"));
     assert_eq!(published, headers(&format!("{own} {kept}")));
+}
+
+const UNREADABLE: &str = "own=1 dead-letter-topic=orders deserialization-failure-deserializer=Json \
+    deserialization-failure-data=secret deserialization-failure-value-data=secret deserialization-failure-value-data=secret";
+
+#[test]
+fn replay_removes_the_bytes_from_which_quarkus_would_write_the_next_dead_letter() {
+    let mut published = replay(read(record(UNREADABLE)), FailureHandling::Retry).unwrap().headers;
+    published.retain(|header| !header.name.starts_with("x-redrive-"));
+    assert_eq!(published, headers("own=1"));
+}
+
+#[test]
+fn copies_of_the_body_in_headers_are_hidden_with_the_body() {
+    let message = read(record(UNREADABLE));
+    let queues = PipelineQueues::default();
+    let search = TextSearch::new("secret").unwrap();
+    for with_bodies in [true, false] {
+        let rules = ExportRules { headers: None, with_bodies };
+        let text = SearchableText::of(&message, FailureContext::built_in(&queues), &rules, usize::MAX);
+        assert_eq!(search.find(&text).is_some(), with_bodies);
+        assert_eq!(export(&message, &rules).contains("secret"), with_bodies);
+    }
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! not read is reported as unknown, with the ACL that shows it.
 
 mod dead_letters;
+mod durability;
 mod exits;
 mod facts;
 mod groups;
@@ -15,6 +16,7 @@ pub use self::dead_letters::{
     FAILURE_HEADERS_ROOM, check_dead_letter_topic, check_own_group, missing_topic_finding,
     unknown_expiry_finding, unreadable_topic_finding,
 };
+pub use self::durability::{MIN_IN_SYNC_CONFIG, TopicDurability, list_durability_requests};
 pub use self::exits::{list_topic_exits, originals_problem};
 pub use self::facts::{TopicFacts, TopicLookup, TopicSettings};
 pub use self::groups::{GroupPosition, ReadingGroup, ReadingGroups};

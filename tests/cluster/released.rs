@@ -28,7 +28,7 @@ fn stored(commit: &str, version: &str, file: &str) -> String {
 
 /// Later exports from RabbitMQ 4.3 lack the internal exchanges that their bindings name. Other exports have them.
 fn with_internal_exchanges(mut definitions: Value) -> Value {
-    for (commit, version) in [("edcfc26", "40"), ("f263f3a", "40"), ("b669898", "43")] {
+    for (commit, version) in [("edcfc26", "40"), ("f263f3a", "40"), ("b669898", "43"), ("d0c58ec", "40")] {
         let other: Value = serde_json::from_str(&stored(commit, version, "definitions.json")).unwrap();
         for exchange in other["exchanges"].as_array().unwrap() {
             let has = |list: &str, key: &str| {
@@ -137,8 +137,10 @@ async fn pipelines_of_an_older_release_get_only_the_expected_additions(
 }
 
 #[rstest]
-#[case::on_4_3("3b39ebf", "43")]
-#[case::on_4_0("3b39ebf", "40")]
+#[case::on_4_3("d0c58ec", "43")]
+#[case::on_4_0("d0c58ec", "40")]
+#[case::of_3b39ebf_on_4_3("3b39ebf", "43")]
+#[case::of_3b39ebf_on_4_0("3b39ebf", "40")]
 #[case::of_8379fc7_on_4_3("8379fc7", "43")]
 #[case::of_8379fc7_on_4_0("8379fc7", "40")]
 #[case::f263f3a_on_4_3("f263f3a", "43")]

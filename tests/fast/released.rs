@@ -140,7 +140,17 @@ mod api {
         unreachable!()
     }
 
-    include!("../released/3b39ebf/api.rs");
+    mod of_3b39ebf {
+        use super::any;
+
+        include!("../released/3b39ebf/api.rs");
+    }
+
+    mod of_d0c58ec {
+        use super::any;
+
+        include!("../released/d0c58ec/api.rs");
+    }
 }
 
 /// Paths of edcfc26 that f263f3a has removed without a successor.

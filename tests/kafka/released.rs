@@ -1,22 +1,25 @@
-//! The ledgers and the archive that 3b39ebf has written.
+//! The ledgers and the archive that released versions have written. In those of d0c58ec, the last record is reopened.
 
 use redrive_testkit::kafka::TestRecord;
+use rstest::rstest;
 use serde_json::Value;
 
 use crate::orders::Orders;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/3b39ebf/kafka");
+fn path(commit: &str, file: &str) -> String {
+    format!("{}/tests/released/{commit}/kafka/{file}", env!("CARGO_MANIFEST_DIR"))
+}
 
-fn read(file: &str) -> String {
-    std::fs::read_to_string(format!("{FOLDER}/{file}")).unwrap()
+fn read(commit: &str, file: &str) -> String {
+    std::fs::read_to_string(path(commit, file)).unwrap()
 }
 
 fn parse_lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-fn read_records(file: &str) -> Vec<TestRecord> {
-    parse_lines(&read(file)).iter().map(TestRecord::from_json).collect()
+fn read_records(commit: &str, file: &str) -> Vec<TestRecord> {
+    parse_lines(&read(commit, file)).iter().map(TestRecord::from_json).collect()
 }
 
 fn export(orders: &Orders, flags: &[&str]) -> Vec<Value> {
@@ -29,21 +32,25 @@ fn contents(lines: &[Value]) -> Vec<[&Value; 4]> {
     lines.iter().map(|line| pointers.map(|pointer| line.pointer(pointer).unwrap())).collect()
 }
 
+#[rstest]
 #[tokio::test]
-async fn released_ledger_hides_its_records_as_a_file_and_as_a_topic() {
+async fn released_ledger_hides_its_records_as_a_file_and_as_a_topic(
+    #[values("3b39ebf", "d0c58ec")] commit: &str,
+) {
     let orders = Orders::create(&[]).await;
-    orders.kafka.produce(&orders.dlt, &read_records("dead-letter-topic.jsonl")).await;
+    orders.kafka.produce(&orders.dlt, &read_records(commit, "dead-letter-topic.jsonl")).await;
     let all = export(&orders, &[]);
-    let left = parse_lines(&read("export.jsonl"));
+    let left = parse_lines(&read(commit, "export.jsonl"));
     assert_eq!((all.len(), left.len()), (5, 3));
     // A ledger has the name and the id of its dead-letter topic.
     let [new_id, old_id] = [&all, &left].map(|lines| lines[0]["record"]["topicId"].as_str().unwrap());
     let rename = |text: &str| text.replace("released-orders-dlt", &orders.dlt).replace(old_id, new_id);
 
-    std::fs::write(orders.directory.path().join("ledger"), rename(&read("ledger-file.jsonl"))).unwrap();
+    std::fs::write(orders.directory.path().join("ledger"), rename(&read(commit, "ledger-file.jsonl")))
+        .unwrap();
     assert_eq!(contents(&export(&orders, &["--ledger=ledger"])), contents(&all[1..]));
 
-    let mut entries = read_records("ledger-topic.jsonl");
+    let mut entries = read_records(commit, "ledger-topic.jsonl");
     for bytes in entries.iter_mut().flat_map(|entry| [&mut entry.key, &mut entry.value]).flatten() {
         *bytes = rename(str::from_utf8(bytes).unwrap()).into_bytes();
     }
@@ -55,14 +62,15 @@ async fn released_ledger_hides_its_records_as_a_file_and_as_a_topic() {
     assert_eq!((orders.replayed().await.len(), orders.count(&[])), (3, 0));
 }
 
+#[rstest]
 #[tokio::test]
-async fn released_archive_restores_its_record() {
+async fn released_archive_restores_its_record(#[values("3b39ebf", "d0c58ec")] commit: &str) {
     let orders = Orders::create(&[]).await;
 
-    orders.run("restore", &[&format!("{FOLDER}/replay.archive.jsonl")]).succeeds();
+    orders.run("restore", &[&path(commit, "replay.archive.jsonl")]).succeeds();
 
     let restored = orders.kafka.records(&orders.dlt).await.remove(0);
-    let original = read_records("dead-letter-topic.jsonl").remove(0);
+    let original = read_records(commit, "dead-letter-topic.jsonl").remove(0);
     assert!(restored.headers.starts_with(&original.headers), "{restored:?}");
     assert_eq!((restored.key, restored.value), (original.key, original.value));
 }

@@ -1,4 +1,6 @@
-"""generate_api.py RUSTDOC_JSON: prints Rust that compiles only while the library stays compatible with that release.
+"""generate_api.py RUSTDOC_JSON...: prints Rust that compiles only while the library stays compatible with that release.
+
+The first file is that of the library, and the others are those of its internal crates.
 
 It writes out each struct, matches each enum, calls each function and implements each trait, with all types spelled
 out. It also requires the traits that each type implements. README.md has the commands.
@@ -7,8 +9,10 @@ out. It also requires the traits that each type implements. README.md has the co
 import json
 import sys
 from collections import deque
+from pathlib import Path
 
 from rust_syntax import RustSyntax, UnnameableError, kind_of
+from workspace import join_crates
 
 # Callers can't name the first two. The others follow from private fields, and are not promised.
 IGNORED_TRAITS = {
@@ -123,8 +127,9 @@ class Fixture:
             return {}, True
         numbers = inner if kind == "tuple" else inner["fields"]
         is_complete = None not in inner if kind == "tuple" else not inner["has_stripped_fields"]
-        fields = (self.items[number] for number in numbers if number is not None)
-        return {field["name"]: field["inner"]["struct_field"] for field in fields}, is_complete
+        fields = [self.items[number] for number in numbers if number is not None]
+        visible = {field["name"]: field["inner"]["struct_field"] for field in fields if field["visibility"] != "crate"}
+        return visible, is_complete and len(visible) == len(fields)
 
     def write_literal(self, path, fields, subject):
         syntax = self.syntax.with_self(subject)
@@ -189,5 +194,4 @@ class Fixture:
 
 
 if __name__ == "__main__":
-    with open(sys.argv[1]) as file:
-        Fixture(json.load(file)).print_all()
+    Fixture(join_crates([json.loads(Path(file).read_text()) for file in sys.argv[1:]])).print_all()

@@ -203,6 +203,10 @@ mod tests {
             include_str!("../../../tests/released/3b39ebf/finished-replays.yaml"),
             include_str!("../../../tests/released/3b39ebf/replays.yaml"),
         );
+        assert_known(
+            include_str!("../../../tests/released/d0c58ec/finished-replays.yaml"),
+            include_str!("../../../tests/released/d0c58ec/replays.yaml"),
+        );
     }
 
     fn assert_known(config_map: &str, replays: &str) {

@@ -1,25 +1,31 @@
-//! The streams and the suspended plan that the operator of 3b39ebf has written.
+//! The streams and the suspended plan that the operators of released versions have written.
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
 use redrive_testkit::nats::Answer;
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::scene::{NatsScene, STREAM};
 use crate::support::replays::moved;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/3b39ebf/nats");
-
-fn read(file: &str) -> Value {
-    serde_yaml::from_str(&std::fs::read_to_string(format!("{FOLDER}/{file}")).unwrap()).unwrap()
+fn path(commit: &str, file: &str) -> String {
+    format!("{}/tests/released/{commit}/nats/{file}", env!("CARGO_MANIFEST_DIR"))
 }
 
+fn read(commit: &str, file: &str) -> Value {
+    serde_yaml::from_str(&std::fs::read_to_string(path(commit, file)).unwrap()).unwrap()
+}
+
+#[rstest]
 #[tokio::test]
-async fn released_plan_starts_on_the_released_streams_and_leaves_later_messages() {
+async fn released_plan_starts_on_the_released_streams_and_leaves_later_messages(
+    #[values("3b39ebf", "d0c58ec")] commit: &str,
+) {
     let mut scene = NatsScene::new("nats-released", "limits").await;
     scene.nats.delete_stream(STREAM).await;
-    scene.nats.load_streams(&format!("{FOLDER}/streams.tar.gz"), STREAM).await;
+    scene.nats.load_streams(&path(commit, "streams.tar.gz"), STREAM).await;
     // The ownership markers contain the namespace, which differs in this test.
     let owner = format!("released-cluster/{}/orders", scene.world.namespace);
     for stream in scene.nats.stream_names().await.iter().filter(|name| *name != STREAM) {
@@ -27,17 +33,18 @@ async fn released_plan_starts_on_the_released_streams_and_leaves_later_messages(
     }
     scene.world.settings.cluster_id = Some("released-cluster".to_owned());
     assert_eq!(scene.take_replayed().await.len(), 1);
-    scene.start(json!({})).await;
+    let spec = &read(commit, "pipeline.yaml")["spec"];
+    scene.start(json!({"messageKey": spec["messageKey"], "replayPolicy": spec["replayPolicy"]})).await;
     scene.fail(&["later".to_owned()], Answer::Nak).await;
     assert_eq!(scene.until_count("/collector/collected", 6).await.status.unwrap().drift, None);
 
     let world = &mut scene.world;
     world.stop().await;
-    let planned = read("planned-replay.yaml");
+    let planned = read(commit, "planned-replay.yaml");
     world.replay("planned", planned["spec"].clone()).await;
     let status = Patch::Merge(json!({"status": planned["status"]}));
     let replay = world.replays().patch_status("planned", &PatchParams::default(), &status).await.unwrap();
-    let mut stored = read("planned-replay-fingerprints.yaml");
+    let mut stored = read(commit, "planned-replay-fingerprints.yaml");
     stored["metadata"] = json!({"name": format!("redrive-plan-{}", replay.uid().unwrap())});
     let config_maps = Api::<ConfigMap>::namespaced(world.client.clone(), &world.namespace);
     config_maps.create(&Default::default(), &serde_json::from_value(stored).unwrap()).await.unwrap();

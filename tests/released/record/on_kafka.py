@@ -1,4 +1,4 @@
-"""Dead letters of Spring Kafka, their ledger as a file and as a topic, and the audit topic."""
+"""Dead letters of Spring Kafka, their ledger with a reopened record as a file and as a topic, and the audit topic."""
 
 import base64
 import json
@@ -6,12 +6,13 @@ import os
 
 import confluent_kafka as kafka
 from confluent_kafka import admin
-from recording import ORDERS
+from recording import ORDERS, UNATTENDED
 
 TOPIC = "released-orders"
 DLT = "released-orders-dlt"
 LEDGER = f"{DLT}.redrive"
 AUDIT = "released-audit"
+LEDGER_FILE = "--ledger=ledger-file.jsonl"
 TIMEOUT = 60
 
 
@@ -55,6 +56,14 @@ def read_topic(settings, topic):
     consumer.close()
 
 
+def replay_and_reopen_last(recording, queue):
+    last = f"--message-id=0:{len(ORDERS) - 1}"
+    exported = recording.redrive("export", *queue, last)
+    recording.redrive("replay", *queue, last, LEDGER_FILE, *UNATTENDED, "--no-archive", "--audit-file=unused.jsonl")
+    (recording.folder / "unused.jsonl").unlink()
+    recording.redrive("restore", *queue, "-", text=exported)
+
+
 def record(recording):
     address = os.environ["REDRIVE_KAFKA"]
     settings = {"bootstrap.servers": address}
@@ -69,8 +78,9 @@ def record(recording):
     }
     try:
         produce_dead_letters(settings)
-        # This replay writes both ledgers, and the operator only the topic.
-        recording.replay_one(*queue, "--ledger=ledger-file.jsonl")
+        # These replays write both ledgers, and the operator only the topic.
+        replay_and_reopen_last(recording, queue)
+        recording.replay_one(*queue, LEDGER_FILE)
         with recording.pipeline(spec, {"bootstrapServers": address}, "--audit-secret=broker", f"--audit-topic={AUDIT}"):
             recording.record_plan()
         recording.write("export.jsonl", recording.redrive("export", *queue))

@@ -9,6 +9,8 @@ from pathlib import Path
 NAMESPACE = "released-brokers"
 # Each broker gets a dead letter for each order.
 ORDERS = [json.dumps({"order": number, "note": "Größe"}, ensure_ascii=False) for number in range(5)]
+# Puts the order's number into the operator's audit records.
+AUDITED_KEY = {"messageKey": {"body": "/order"}, "replayPolicy": {"allowBody": True, "auditHeaders": ["/order"]}}
 UNATTENDED = ["--yes", "--without-consumers", "--wait-for-returns=0s"]
 
 
@@ -53,7 +55,7 @@ class Recording:
         operator = subprocess.Popen([self.binary, "controller", *scope, *local, *flags])
         try:
             kubectl("create", "secret", "generic", "broker", *(f"--from-literal={key}={secret[key]}" for key in secret))
-            kubectl("create", "-f", "-", text=manifest("RetryPipeline", "orders", spec))
+            kubectl("create", "-f", "-", text=manifest("RetryPipeline", "orders", spec | AUDITED_KEY))
             kubectl("wait", "--for=condition=Ready", "--timeout=2m", "retrypipeline/orders")
             yield
         finally:

@@ -240,9 +240,12 @@ rabbit_start() {
     fi
     daemon_ready "$(rabbit_daemon "$node")" 120 rabbit_is_ready "$node"
     # Few tests share the brokers of the other versions.
-    ! is_on_demand "$(rabbit_version "$node")" || return 0
-    rabbit_guard_dead_lettering "$node"
-    rabbit_guard_events "$node"
+    is_on_demand "$(rabbit_version "$node")" || rabbit_guard "$node"
+}
+
+rabbit_guard() {
+    rabbit_guard_dead_lettering "$1"
+    rabbit_guard_events "$1"
 }
 
 # A queue that is deleted while its dead-letter worker starts can end the workers of the whole node, for good
@@ -322,6 +325,11 @@ cmd_broker() {
     broker_check_version "$version"
     ! external_broker "$version" || die "broker $version is not ours: REDRIVE_BROKER_${version}_URI is set"
     [ -n "$SLOT" ] || die "'$NAME' was never started: hack/dev up"
+    if is_balanced "$version"; then
+        [ "$action" = ctl ] || die "tests share the three nodes, so only ctl is allowed: hack/dev trio has nodes to kill"
+        in_companion balanced_ctl "$@"
+        return
+    fi
     case $action in
         start)
             lock_name

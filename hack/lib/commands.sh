@@ -13,12 +13,13 @@ cmd_up() {
                 ;;
             broker-43 | broker-40) parts+=("${what/-/_}") ;;
             brokers) parts+=(broker_43 broker_40) ;;
+            three-nodes) parts+=(three_nodes) ;;
             kafka | sqs | nats) parts+=("$what") ;;
             all)
                 if is_rootless; then parts+=(kubernetes); else parts+=(node); fi
                 parts+=(broker_43 broker_40)
                 ;;
-            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers] [kafka] [sqs] [nats], or hack/dev up all" ;;
+            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers] [three-nodes] [kafka] [sqs] [nats], or hack/dev up all" ;;
         esac
     done
     start=$(now_ms)
@@ -27,7 +28,8 @@ cmd_up() {
             say "$(part_says "$part")"
             part_needs "$part"
         else
-            ours+=("$part")
+            ! is_balanced "${part#broker_}" || part=three_nodes
+            [[ " ${ours[*]} " = *" $part "* ]] || ours+=("$part")
         fi
     done
     if [ ${#ours[@]} -eq 0 ]; then
@@ -76,6 +78,7 @@ up_node() {
 }
 up_broker_43() { broker_up 43; }
 up_broker_40() { broker_up 40; }
+up_three_nodes() { in_companion balanced_start; }
 up_kafka() { kafka_up; }
 up_sqs() { sqs_up; }
 up_nats() { nats_up; }
@@ -109,7 +112,7 @@ packages_together() {
         case $pipeline in
             control_plane | kubernetes | node) machine_packages_kube ;;&
             node) machine_packages_node ;;
-            broker_*) machine_packages_brokers ;;
+            broker_* | three_nodes) machine_packages_brokers ;;
             kafka) machine_packages openssl=openssl javac=default-jdk-headless mvn=maven ;;
             sqs) machine_packages python3=python3 javac=default-jdk-headless mvn=maven ;;
         esac
@@ -147,6 +150,8 @@ cmd_down() {
     pids+=("$!")
     trio_down &
     pids+=("$!")
+    in_companion balanced_stop &
+    pids+=("$!")
     local pid failed=0
     for pid in "${pids[@]}"; do
         wait "$pid" || failed=1
@@ -170,6 +175,7 @@ cmd_clean() {
     cmd_down
     # Never through a mount that is still there.
     rm -rf --one-file-system "$STATE"
+    in_companion balanced_remove
     say "state of '$NAME' removed; the cache stays in $CACHE"
 }
 
@@ -227,6 +233,9 @@ cmd_status() {
                 "$node" rabbit_is_ready "$node"
         done
     fi
+    if balanced_runs; then
+        in_companion balanced_status || STATUS_ALL_RUN=0
+    fi
     kafka_status
     sqs_status
     nats_status
@@ -254,9 +263,13 @@ cmd_env() {
         if external_broker "$version"; then
             env_external_broker "$version"
             any=1
+        elif is_balanced "$version"; then
+            balanced_runs || die "REDRIVE_DEV_NODES=3, but the three nodes don't run: hack/dev up three-nodes"
+            in_companion env_broker "$version"
+            ours+=("$(in_companion rabbit_http_uri "$version")")
+            any=1
         elif [ -n "$SLOT" ] && daemon_runs "broker-$version"; then
-            export_line "REDRIVE_BROKER_${version}_URI" "$(rabbit_http_uri "$version")"
-            export_line "REDRIVE_BROKER_${version}_AMQP_URI" "$(rabbit_amqp_uri "$version")"
+            env_broker "$version"
             ours+=("$(rabbit_http_uri "$version")")
             any=1
         fi
@@ -276,7 +289,11 @@ cmd_env() {
     fi
     export_line REDRIVE_DEV_OURS "${ours[*]:-}"
     if [ -n "$SLOT" ] && trio_version >/dev/null; then
-        env_trio
+        env_trio REDRIVE_TRIO
+    fi
+    if balanced_runs; then
+        in_companion env_trio REDRIVE_BALANCED
+        any=1
     fi
     if [ -d "$(definitions)" ]; then
         export_line REDRIVE_DEFINITIONS "$(definitions)"
@@ -295,25 +312,34 @@ export_line() {
     printf 'export %s=%q\n' "$1" "$2"
 }
 
+env_broker() {
+    export_line "REDRIVE_BROKER_$1_URI" "$(rabbit_http_uri "$1")"
+    export_line "REDRIVE_BROKER_$1_AMQP_URI" "$(rabbit_amqp_uri "$1")"
+}
+
 env_external_broker() {
     local http=REDRIVE_BROKER_$1_URI amqp=REDRIVE_BROKER_$1_AMQP_URI
     export_line "$http" "${!http}"
     export_line "$amqp" "${!amqp}"
 }
 
-env_trio() {
+env_trio() { # env_trio PREFIX
     local node http=() amqp=()
     for node in $TRIO; do
         http+=("$(rabbit_http_uri "$node")")
         amqp+=("$(rabbit_amqp_uri "$node")")
     done
     local IFS=,
-    export_line REDRIVE_TRIO_URIS "${http[*]}"
-    export_line REDRIVE_TRIO_AMQP_URIS "${amqp[*]}"
+    export_line "$1_URIS" "${http[*]}"
+    export_line "$1_AMQP_URIS" "${amqp[*]}"
 }
 
 cmd_logs() {
     local part=${1:-} log
+    if is_balanced "${part#broker-}"; then
+        in_companion balanced_logs
+        return
+    fi
     if [ -z "$part" ] || [ ! -e "$LOGS/$part.log" ]; then
         say "logs of '$NAME':"
         for log in "$LOGS"/*.log; do

@@ -19,11 +19,18 @@ readonly PORTS_PER_SLOT=100
 readonly LAST_SLOT=99
 
 settings_load() {
-    NAME=${REDRIVE_DEV_NAME:-default}
-    [[ $NAME =~ ^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$ ]] ||
-        die "REDRIVE_DEV_NAME=$NAME: use up to 20 lowercase letters, digits and dashes"
+    local name=${REDRIVE_DEV_NAME:-default}
+    [[ $name =~ ^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$ ]] ||
+        die "REDRIVE_DEV_NAME=$name: use up to 20 lowercase letters, digits and dashes"
+    NODES=${REDRIVE_DEV_NODES:-1}
+    [[ $NODES = [13] ]] || die "REDRIVE_DEV_NODES=$NODES: write 1 or 3"
     STATE_ROOT=${REDRIVE_DEV_STATE:-${XDG_STATE_HOME:-$HOME/.local/state}/redrive-dev}
     CACHE=${REDRIVE_DEV_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/redrive-dev}
+    settings_use "$name"
+}
+
+settings_use() { # settings_use NAME
+    NAME=$1
     STATE=$STATE_ROOT/$NAME
     LOGS=$STATE/logs
     SLOT=
@@ -186,11 +193,11 @@ external_broker() {
     [ -n "${!uri:-}" ] && [[ " ${REDRIVE_DEV_OURS:-} " != *" ${!uri} "* ]]
 }
 
-# part_is_external control_plane|kubernetes|node|broker_VERSION|kafka|sqs|nats
+# part_is_external control_plane|kubernetes|node|broker_VERSION|three_nodes|kafka|sqs|nats
 part_is_external() {
     case $1 in
         broker_*) external_broker "${1#broker_}" ;;
-        kafka | sqs | nats) return 1 ;;
+        three_nodes | kafka | sqs | nats) return 1 ;;
         *) external_kube ;;
     esac
 }

@@ -1,5 +1,6 @@
 //! The console in Chromium, on a real cluster and broker. `tests/console/scenarios.mjs` has what the users do.
 
+mod depths;
 mod example;
 mod keycloak;
 mod live;

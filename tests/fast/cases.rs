@@ -22,6 +22,8 @@ const SERVICE_FOLDERS: [&str; 7] = [
     "tests/sqs/",
 ];
 
+const STAGES: [&str; 3] = ["main", "three-nodes", "system"];
+
 /// The kinds of reasons for an entry of the list.
 const REASONS: [&str; 5] = ["guarantee", "loss", "failure", "threat", "feature"];
 
@@ -121,9 +123,12 @@ fn every_listed_test_has_a_stage_and_a_reason() {
         reason.split_once(": ").is_some_and(|(kind, text)| REASONS.contains(&kind) && !text.trim().is_empty())
     };
     for ListedTest { stage, path, proves } in listed_tests() {
-        assert!(["main", "system"].contains(&stage.as_str()), "{path}: the stage must be main or system");
+        assert!(STAGES.contains(&stage.as_str()), "{path}: the stage must be one of {STAGES:?}");
         assert!(proves.split("; ").all(is_reason), "{path}: write `KIND: text`, with one of {REASONS:?}");
-        assert!(stage == "main" || !proves.contains("loss: "), "{path}: the test of a loss belongs in main");
+        assert!(
+            stage != "system" || !proves.contains("loss: "),
+            "{path}: the test of a loss belongs in make test"
+        );
     }
 }
 

@@ -179,6 +179,35 @@ fn channels_are_opened_through_open_channel() {
     assert_eq!(callers, [root.join("brokers/rabbitmq/amqp.rs")]);
 }
 
+/// The methods of the management client that only the other ones read through, or that send no request.
+const NO_READS: &str =
+    "^(new|supervised|with_limits|address|send|list|each|queue_columns|explained|correct_totals)$";
+const WRITES: &str = "^((put|delete|detach)_.*|bind|unbind|permit_write)$";
+
+#[test]
+fn every_read_of_the_management_api_is_compared_on_three_nodes() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/brokers/rabbitmq");
+    let comparison = std::fs::read_to_string(root.join("on_broker.rs")).unwrap();
+    let [block, method, request, exempt] = [
+        r"(?ms)^impl Management \{.*?^\}",
+        r"(?m)^    pub\S* (?:\w+ )*fn (\w+)",
+        r#"ManagementCall(::get| \{)|\.(list|each)\(\s*"|\.queue_columns\("#,
+        &format!("{NO_READS}|{WRITES}"),
+    ]
+    .map(|pattern| Regex::new(pattern).unwrap());
+    let mut reads = Vec::new();
+    for path in sources(&root).into_iter().filter(|path| !path.ends_with("http.rs")) {
+        let source = std::fs::read_to_string(&path).unwrap();
+        let methods = block.find_iter(&source).flat_map(|block| method.captures_iter(block.as_str()));
+        reads.extend(methods.map(|found| found[1].to_owned()).filter(|name| !exempt.is_match(name)));
+        let has_own_request = request.is_match(&block.replace_all(&source, ""));
+        assert!(!has_own_request, "{}: move the request into a method of Management", path.display());
+    }
+    assert!(reads.len() > 40, "{} reads are found", reads.len());
+    reads.retain(|name| !comparison.contains(&format!("client.{name}(")));
+    assert!(reads.is_empty(), "add a call of each of these to src/brokers/rabbitmq/on_broker.rs: {reads:?}");
+}
+
 #[test]
 fn the_layers_import_what_the_architecture_lists() {
     let text =

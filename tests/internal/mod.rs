@@ -15,7 +15,7 @@ mod on_nats;
 #[path = "../../crates/replay/tests/replay/plans.rs"]
 mod plans;
 #[cfg(feature = "service-tests")]
-mod rabbitmq;
+pub(crate) mod rabbitmq;
 mod recent_failures;
 mod recovery;
 mod released_data;

@@ -23,8 +23,8 @@ use redrive::broker::{AddressGuard, Endpoint, Management, amqp};
 use redrive::topology::model::{
     ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType,
 };
-use redrive_testkit::patience;
 pub use redrive_testkit::patience::PATIENCE;
+use redrive_testkit::{leaders, patience};
 use reqwest::Url;
 use serde_json::{Value, json};
 
@@ -222,6 +222,12 @@ impl Vhost {
     pub async fn queue<const N: usize>(&self, name: &str, kind: QueueType, arguments: [(&str, Arg); N]) {
         let queue = Queue { name: name.to_owned(), kind, arguments: args(arguments) };
         self.management.put_queue(&self.name, &queue).await.unwrap();
+    }
+
+    /// On three nodes, fails unless these queues have their leaders on different nodes.
+    pub async fn assert_spread(&self, work_queue: &str, dlq: &str) {
+        let address = self.version.endpoint().management.to_string();
+        leaders::assert_spread(&address, &self.name, &[&[work_queue], &[dlq]]).await;
     }
 
     /// Declares a quorum queue that dead-letters at least once.

@@ -20,6 +20,7 @@ pub(crate) async fn queues(vhost: &Vhost, dlq: QueueType) {
         _ => vhost.queue(DLQ, dlq, []).await,
     }
     vhost.queue(WORK, QueueType::Quorum, [("x-delivery-limit", (-1i64).into())]).await;
+    vhost.assert_spread(WORK, DLQ).await;
 }
 
 /// Publishes `count` numbered messages to a queue.

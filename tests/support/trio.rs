@@ -62,7 +62,8 @@ impl Drop for Trio {
 /// The nodes' URIs, from `hack/dev env`.
 fn uris(name: &str) -> Vec<(String, String)> {
     // The exit status is ignored: `hack/dev env` fails if only the trio is running, but still prints its URIs.
-    let output = Command::new(variable("REDRIVE_DEV")).arg("env").env("REDRIVE_DEV_NAME", name).output();
+    let mut command = Command::new(variable("REDRIVE_DEV"));
+    let output = command.arg("env").env("REDRIVE_DEV_NAME", name).env_remove("REDRIVE_DEV_NODES").output();
     let environment = String::from_utf8(output.expect("hack/dev runs").stdout).expect("text");
     let list = |variable: &str| -> Vec<String> {
         let start = format!("export {variable}=");

@@ -17,6 +17,8 @@ pub mod interrupt;
 #[cfg(feature = "io")]
 pub mod kafka;
 pub mod lab;
+#[cfg(feature = "io")]
+pub mod leaders;
 #[cfg(feature = "nats")]
 pub mod nats;
 #[cfg(feature = "io")]

@@ -35,6 +35,9 @@ mod members;
 mod meter;
 pub mod moving;
 mod objects;
+#[cfg(test)]
+#[cfg(feature = "service-tests")]
+mod on_broker;
 mod path;
 mod position;
 mod queue_writer;

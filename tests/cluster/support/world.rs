@@ -13,6 +13,7 @@ use kube::{Api, Client, ResourceExt};
 use redrive::api::RetryPipeline;
 use redrive::controller::{self, OperatorProcess, OperatorSettings, ShutdownResult};
 use redrive::ops::metrics::Metrics;
+use redrive_testkit::leaders;
 use serde_json::{Value, json};
 pub(crate) use status::{condition, describe, inventory, is_ready, message, verdict};
 use tokio::task::JoinHandle;
@@ -196,7 +197,20 @@ impl World {
     /// Creates a pipeline and waits until it is Ready.
     pub(crate) async fn create_ready(&self, name: &str, spec: Value) -> RetryPipeline {
         self.create(self.manifest(name, spec)).await;
-        self.ready(name).await
+        let pipeline = self.ready(name).await;
+        self.assert_spread(&pipeline).await;
+        pipeline
+    }
+
+    /// On three nodes, fails unless the work queue, the retry queues and the others that the operator has created have
+    /// their leaders on different nodes.
+    async fn assert_spread(&self, pipeline: &RetryPipeline) {
+        let created = inventory(pipeline, "Created");
+        let queues = created.iter().filter_map(|entry| entry.strip_prefix("Queue "));
+        let (work, rest): (Vec<_>, Vec<_>) =
+            queues.partition(|name| *name == pipeline.spec.source.queue.name);
+        let (retry, dead): (Vec<_>, Vec<_>) = rest.into_iter().partition(|name| name.contains(".retry"));
+        leaders::assert_spread(&self.broker.address, pipeline.spec.vhost(), &[&work, &retry, &dead]).await;
     }
 
     /// Changes a pipeline by a merge patch.

@@ -33,6 +33,7 @@ impl RabbitMqFixture {
             vhost.queue(WORK_QUEUE, QueueType::Quorum, route).await;
             vhost.exchange(EXCHANGE, "fanout", []).await;
             vhost.bind(EXCHANGE, WORK_QUEUE, "", []).await;
+            vhost.assert_spread(WORK_QUEUE, DLQ).await;
             let fixture = Self { vhost };
             let outcome = AssertUnwindSafe(test(&fixture)).catch_unwind().await;
             fixture.vhost.raw("DELETE", &format!("/users/{}", encode(&fixture.vhost.name)), None).await;

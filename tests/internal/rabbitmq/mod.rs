@@ -9,4 +9,8 @@ mod replay_plan;
 #[path = "../../support/replay_queues.rs"]
 mod replay_queues;
 #[path = "../../support/broker.rs"]
-pub(super) mod support;
+pub(crate) mod support;
+pub(crate) mod three_nodes;
+#[allow(dead_code, reason = "no test here kills a node")]
+#[path = "../../support/trio.rs"]
+mod trio;

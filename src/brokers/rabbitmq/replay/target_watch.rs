@@ -92,7 +92,7 @@ impl VhostReader {
         queues: BTreeSet<String>,
     ) -> Result<BTreeMap<String, QueueStatistics>, BrokerError> {
         let read = async |queue: String| {
-            let Some(columns) = self.management.queue_columns(&self.vhost, &queue, COLUMNS).await? else {
+            let Some(columns) = self.management.target_columns(&self.vhost, &queue).await? else {
                 return Ok((queue, QueueStatistics::default()));
             };
             let mut statistics = to_statistics(&columns);
@@ -241,6 +241,16 @@ fn sum_prefetch(consumers: &[Value]) -> Option<u64> {
     let active = consumers.iter().filter(|consumer| consumer["active"] != false);
     let counts = active.map(|consumer| consumer["prefetch_count"].as_u64().unwrap_or(1));
     counts.map(|count| if count == 0 { u64::MAX } else { count }).reduce(u64::saturating_add)
+}
+
+impl Management {
+    pub(crate) async fn target_columns(
+        &self,
+        vhost: &str,
+        queue: &str,
+    ) -> Result<Option<Value>, BrokerError> {
+        self.queue_columns(vhost, queue, COLUMNS).await
+    }
 }
 
 fn to_statistics(columns: &Value) -> QueueStatistics {

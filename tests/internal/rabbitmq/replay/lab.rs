@@ -392,14 +392,10 @@ impl Drop for Setting {
 
 /// The number of consumer timeouts that the broker has logged for this vhost.
 pub(crate) fn consumer_timeouts(vhost: &Vhost) -> usize {
-    let variable = |name: &str| std::env::var(name).expect("eval \"$(hack/dev env)\"");
-    let series = vhost.version.series();
-    let log = format!(
-        "{}/{}/logs/broker-{series}.log",
-        variable("REDRIVE_DEV_STATE"),
-        variable("REDRIVE_DEV_NAME")
-    );
-    let text = std::fs::read(&log).unwrap_or_else(|error| panic!("{log}: {error}"));
+    let dev = std::env::var("REDRIVE_DEV").expect("REDRIVE_DEV: eval \"$(hack/dev env)\"");
+    let output =
+        Command::new(dev).args(["logs", &format!("broker-{}", vhost.version.series())]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let place = format!("in vhost '{}' has timed out", vhost.name);
-    String::from_utf8_lossy(&text).lines().filter(|line| line.contains(&place)).count()
+    String::from_utf8_lossy(&output.stdout).lines().filter(|line| line.contains(&place)).count()
 }

@@ -24,6 +24,7 @@ async fn last_wait_ends_when_the_replayed_records_are_committed_regardless_of_li
     let orders = Orders::create(&[]).await;
     let Orders { kafka, billing, topic, .. } = &orders;
     kafka.produce(&orders.dlt, &[orders.failed_in(billing, TestRecord::new("old").partition(0))]).await;
+    kafka.commit(billing, topic, 0, 0).await;
     kafka.join(billing, topic).await;
     let mut command = orders.command("replay");
     command.args(["--yes", "--wait-for-returns=1s"]).stdout(Stdio::piped()).stderr(Stdio::piped());

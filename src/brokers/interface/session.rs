@@ -129,6 +129,9 @@ pub(crate) enum Published {
     /// As `Confirmed`, with the id that the broker has given to the new message or to the invocation.
     #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
     Sent(Tag, String),
+    /// As `Confirmed`, after this number of earlier copies that consumers may have got too.
+    #[cfg_attr(not(feature = "kafka"), allow(dead_code))]
+    Repeated(Tag, u32),
     Unroutable(Tag),
     /// With the message, which is published again later.
     Refused(Tag, Arc<PendingPublish>),

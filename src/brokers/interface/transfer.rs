@@ -10,6 +10,7 @@ use redrive_replay::engine::{TargetObservation, TargetQueueState};
 use redrive_replay::exits::{RunDepth, TargetExits, UnverifiedExits};
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::full_queue::FullQueueRisk;
+use redrive_replay::results::progress::QueuePosition;
 use redrive_replay::run::RunFence;
 use tokio_util::sync::CancellationToken;
 
@@ -27,6 +28,18 @@ pub(crate) trait Transfer: TargetCheck {
     /// How long a message that fails on every attempt takes to be a dead letter again, if the target's settings say so.
     /// A failure that never reaches the replayed queue gives `None` too.
     fn failure_time(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Reports that an earlier worker of the run may have moved messages.
+    fn resume(&self) {}
+
+    /// How far consumers have got with the messages of this run, in the target or in one of its retry queues. `None` if
+    /// the transfer knows no more than `Broker::read_position`.
+    fn read_position<'a>(
+        &'a self,
+        _queue: &'a str,
+    ) -> Option<BoxFuture<'a, Result<QueuePosition, BrokerError>>> {
         None
     }
 

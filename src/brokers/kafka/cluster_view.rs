@@ -15,6 +15,7 @@ use super::client::{KafkaClient, Operation};
 use super::groups::GroupFinder;
 use super::ledger::{DeadLetterTopic, DeadLetterTopics, LEDGER_SUFFIX};
 use super::registry::SchemaReader;
+use super::target_consumers::FollowedTargets;
 use crate::brokers::interface::{BrokerError, ClientActivity};
 
 /// The minimum time over which the rate of a topic's producers is measured.
@@ -27,7 +28,8 @@ pub(super) struct ClusterView {
     dead_letters: DeadLetterTopics,
     /// The topics that were used as dead-letter topics, under any name.
     opened: Mutex<BTreeSet<String>>,
-    groups: GroupFinder,
+    pub(super) groups: Arc<GroupFinder>,
+    pub(super) targets: Arc<FollowedTargets>,
     rates: Mutex<HashMap<String, ProduceRate>>,
 }
 
@@ -44,7 +46,8 @@ impl ClusterView {
         Self {
             dead_letters: DeadLetterTopics::new(client.clone(), &options, schemas),
             opened: Mutex::new(options.dead_letter_topics.clone()),
-            groups: GroupFinder::new(client.clone()),
+            groups: Arc::new(GroupFinder::new(client.clone())),
+            targets: Arc::default(),
             rates: Mutex::default(),
             client,
             options,
@@ -97,7 +100,7 @@ impl ClusterView {
 
     pub(super) async fn search_groups(&self, name: &str) -> Result<ReadingGroups, BrokerError> {
         let topic = self.client.describe_topic(name).await?;
-        self.groups.search(&topic, &self.client.offset_ranges(&topic).await?).await
+        self.groups.search(&topic, &self.client.written_ranges(&topic).await?).await
     }
 
     /// The group whose lag is the topic's depth. `None` if ACLs hide it.
@@ -106,9 +109,10 @@ impl ClusterView {
             Err(BrokerError::Forbidden { .. }) => return Ok(None),
             described => described?,
         };
-        let ranges = self.client.offset_ranges(&topic).await?;
+        let ranges = self.client.written_ranges(&topic).await?;
         self.update_rate(name, ranges.values().map(|range| range.end.unsigned_abs()).sum());
-        self.groups.read_watched(self.options.consumer_group.as_deref(), &topic, &ranges).await
+        let own = self.options.consumer_group.iter().cloned().collect();
+        Ok(self.groups.read(&own, &topic, &ranges).await?.followed(&own))
     }
 
     pub(super) async fn count(&self, name: &str) -> Result<Option<u64>, BrokerError> {

@@ -1,6 +1,6 @@
 //! Finds the consumer groups of a topic. Kafka has no index for that, so a search asks about every group.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
@@ -79,27 +79,26 @@ impl GroupFinder {
         Ok(found)
     }
 
-    /// The current state of the group whose lag is the topic's depth. `None` if ACLs hide it.
-    pub(super) async fn read_watched(
+    /// The current state of the `failed` groups, or of all groups if none of those reads the topic.
+    pub(super) async fn read(
         &self,
-        own: Option<&str>,
+        failed: &BTreeSet<String>,
         topic: &Topic,
         ranges: &OffsetRanges,
-    ) -> Result<Option<ReadingGroup>, BrokerError> {
-        let named = Vec::from_iter(own.map(|name| CandidateGroup::Consumer(name.to_owned())));
-        let mut named = self.read_groups(named, true, is_lasting, topic, ranges).await?;
+    ) -> Result<ReadingGroups, BrokerError> {
+        let named = Vec::from_iter(failed.iter().cloned().map(CandidateGroup::Consumer));
+        let named = self.read_groups(named, true, is_lasting, topic, ranges).await?;
         // The lag of another group must not stand in for that of a hidden one.
         if !named.groups.is_empty() || !named.is_complete {
-            return Ok(named.groups.pop());
+            return Ok(named);
         }
         let last = self.searches().get(&topic.name).cloned();
-        let groups = match last {
+        match last {
             Some(last) => {
-                self.read_groups(last.candidates, last.is_complete, is_lasting, topic, ranges).await?
+                self.read_groups(last.candidates, last.is_complete, is_lasting, topic, ranges).await
             }
-            None => self.search(topic, ranges).await?,
-        };
-        Ok(groups.watched(own))
+            None => self.search(topic, ranges).await,
+        }
     }
 
     async fn describe(&self, list: GroupList) -> Vec<CandidateGroup> {
@@ -165,8 +164,10 @@ impl GroupFinder {
         let (group, name) = match candidate {
             CandidateGroup::Share(name) => {
                 let offsets = self.client.share_group_offsets(&name, topic).await?;
-                let position = GroupPosition::new(ranges, &offsets);
-                return Ok((!offsets.is_empty()).then_some(ReadingGroup { name, members: None, position }));
+                let position = GroupPosition::of_share_group(ranges, &offsets);
+                // Its position is on the broker, so other members change nothing.
+                let group = ReadingGroup { name, members: None, stable_members: Some(0), position };
+                return Ok((!offsets.is_empty()).then_some(group));
             }
             CandidateGroup::Consumer(name) => (self.client.describe_group(&name).await?, name),
             CandidateGroup::Described(name, group) => (group, name),
@@ -175,7 +176,8 @@ impl GroupFinder {
         let members = if group.topics.contains(&topic.name) { group.members as u64 } else { 0 };
         let position = GroupPosition::new(ranges, &offsets);
         let reads_topic = members > 0 || !offsets.is_empty() && !is_console_group(&name);
-        Ok(reads_topic.then_some(ReadingGroup { name, members: Some(members), position }))
+        let stable_members = group.stable_members.filter(|_| members > 0);
+        Ok(reads_topic.then_some(ReadingGroup { name, members: Some(members), stable_members, position }))
     }
 }
 

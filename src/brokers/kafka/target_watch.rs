@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use redrive_replay::exits::{ExitQuery, TargetExit, TargetUse};
 use redrive_replay::kafka::topic::{TopicLookup, list_topic_exits, originals_problem};
+use redrive_replay::message::Outgoing;
 use redrive_replay::words::BrokerWords;
 
 use super::cluster_view::ClusterView;
@@ -60,5 +61,9 @@ impl TargetReader for KafkaTargetReader {
 
     fn storage_problem(topic: &TopicLookup, _: &ExitQuery) -> Option<&'static str> {
         originals_problem(topic)
+    }
+
+    fn add(&self, message: &Outgoing) -> bool {
+        self.0.targets.find(message).is_some_and(|consumers| consumers.add_outgoing(message))
     }
 }

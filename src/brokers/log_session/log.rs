@@ -26,6 +26,9 @@ pub(crate) type PendingAnswer = BoxFuture<'static, Result<LogAnswer, ScanError>>
 #[derive(Debug)]
 pub(crate) enum LogAnswer {
     Stored,
+    /// As `Stored`, after this number of earlier copies that consumers may have skipped.
+    #[cfg(feature = "kafka")]
+    Repeated(u32),
     /// Another attempt would get the same answer, so the message stays a dead letter.
     Rejected(String),
     /// The message is not stored, and is published again later.

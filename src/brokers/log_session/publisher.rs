@@ -77,6 +77,8 @@ async fn collect_answers(batch: SentBatch) -> Result<Vec<Published>, ScanError> 
     for (tag, answer) in batch {
         answers.push(match answer.await? {
             LogAnswer::Stored => Published::Confirmed(tag),
+            #[cfg(feature = "kafka")]
+            LogAnswer::Repeated(copies) => Published::Repeated(tag, copies),
             LogAnswer::Rejected(why) => {
                 tracing::warn!(why, "the target has rejected a message, which stays a dead letter");
                 Published::Unroutable(tag)

@@ -89,7 +89,7 @@ impl MemoryQueue {
             None => QueueOrder::Deliveries(Some(delivered)),
         };
         let delay = if self.statistics.is_some() { STATISTICS_DELAY } else { Duration::ZERO };
-        QueuePosition { ready, held, delay, order }
+        QueuePosition { ready, held, delay, order, ..QueuePosition::default() }
     }
 
     /// Delivers at most `limit` ready messages, the oldest first.

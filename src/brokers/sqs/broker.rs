@@ -127,6 +127,7 @@ impl Broker for Sqs {
                 held: counts.hidden + counts.delayed,
                 delay: LEASED_COUNT_DELAY,
                 order: QueueOrder::Unordered,
+                ..QueuePosition::default()
             };
             Ok(Some(self.read_counts(queue).await?.map(to_position).unwrap_or_default()))
         })

@@ -11,7 +11,7 @@ use redrive_replay::results::progress::{
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::brokers::interface::{Broker, BrokerError, unless_missing};
+use crate::brokers::interface::{Broker, BrokerError, Transfer, unless_missing};
 
 pub(super) const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 const MAX_SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
@@ -26,6 +26,7 @@ const PAUSE_PER_READ_TIME: u32 = 4;
 #[derive(Clone)]
 pub(super) struct FollowedQueues {
     pub(super) broker: Arc<dyn Broker>,
+    pub(super) transfer: Arc<dyn Transfer>,
     pub(super) vhost: String,
     /// `None` if the messages reach several queues, and none is the work queue.
     pub(super) target: Option<String>,
@@ -47,7 +48,11 @@ impl FollowedQueues {
     }
 
     async fn read_position(&self, queue: &str) -> Result<Option<QueuePosition>, BrokerError> {
-        match self.broker.read_position(&self.vhost, queue).await {
+        let read = match self.transfer.read_position(queue) {
+            Some(read) => read.await.map(Some),
+            None => self.broker.read_position(&self.vhost, queue).await,
+        };
+        match read {
             Err(BrokerError::Forbidden { .. }) => Ok(Some(QueuePosition::default())),
             read => read,
         }
@@ -64,6 +69,10 @@ pub(super) struct ConsumerReport {
     /// Why the last read has shown nothing.
     pub(super) problem: Option<String>,
     pub(super) is_target_missing: bool,
+    /// The messages that have left the target without a delivery.
+    pub(super) undelivered: u64,
+    /// Whether the broker has yet to count the deliveries of the finished messages.
+    pub(super) awaits_deliveries: bool,
 }
 
 pub(super) struct ConsumerWatch {
@@ -102,7 +111,8 @@ impl ConsumerWatch {
     pub(super) async fn observe(&self, moved: u64) -> ConsumerReport {
         let state = &mut *self.state.lock().await;
         let asked = Instant::now();
-        if asked < state.next_sample || state.report.finished.certain >= moved {
+        let is_known = state.report.finished.certain >= moved && !state.report.awaits_deliveries;
+        if asked < state.next_sample || is_known {
             return state.report.clone();
         }
         let now = asked - self.began;
@@ -129,6 +139,8 @@ impl ConsumerWatch {
             finished: state.progress.finished(),
             tried: state.progress.tried().max(state.progress.finished().presumed),
             standstill: now.saturating_sub(state.progress.last_advance()),
+            undelivered: state.progress.undelivered(),
+            awaits_deliveries: state.progress.awaits_deliveries(),
             problem,
             is_target_missing,
         };

@@ -17,6 +17,8 @@ use crate::replay_worker::transfer::left_in_queue;
 /// The interval between reads of the target's settings and of the replayed queue's depth.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3);
 
+const UNDELIVERED: &str = "more messages have left the target than the broker has counted deliveries, so moved ones may have been purged or dropped, or have expired";
+
 impl Worker {
     /// Waits for `waitForReturns`, and until no message is outstanding or consumers stand still. `moved` is the maximum
     /// number of messages that have moved. `None` if the worker is stopped.
@@ -42,6 +44,10 @@ impl Worker {
             }
         };
         check.unfinished = moved.saturating_sub(report.finished.certain);
+        // The possible duplicates among the `moved` messages may never have arrived.
+        if report.undelivered > moved.saturating_sub(check.moved) {
+            check.exits.add(UNDELIVERED.to_owned());
+        }
         check.counts_commits = self.task.plan.broker.storage().topics().is_some();
         check.has_retry_queues = consumers.has_retry_queues();
         if let Some(why) = report.problem.filter(|_| check.unfinished > 0) {
@@ -67,7 +73,8 @@ impl Worker {
             && (is_failure_in_time || report.problem.is_none())
             && report.standstill.min(waited) < patience;
         let has_time = !guard.wait_for_returns.is_zero() && !time_left.is_zero();
-        if report.finished.presumed < moved && can_learn_more && has_time {
+        let is_unknown = report.finished.presumed < moved || report.awaits_deliveries;
+        if is_unknown && can_learn_more && has_time {
             return Some("waiting until the consumers have finished them".to_owned());
         }
         (waited < guard.wait_for_returns).then(|| {

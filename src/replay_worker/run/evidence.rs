@@ -64,8 +64,12 @@ impl EvidenceCheck {
     pub(super) async fn start(worker: &Worker, transfer: Arc<dyn Transfer>, has_moved: bool) -> Self {
         let task = &worker.task;
         let run = &task.plan.run;
+        if has_moved {
+            transfer.resume();
+        }
         let queues = FollowedQueues {
             broker: task.plan.broker.clone(),
+            transfer: transfer.clone(),
             vhost: run.vhost.clone(),
             target: task.followed_queue(),
             retry_queues: task.retry_queues(),

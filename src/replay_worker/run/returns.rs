@@ -206,7 +206,8 @@ impl Worker {
             check.returned.clone() + Count::Complete(counted.saturating_sub(check.returned.at_least()));
         self.progress.raise_returned(check.returned.at_least());
         check.causes = self.task.returns.causes();
-        check.exits = self.unverified_exits();
+        let of_final_wait = std::mem::replace(&mut check.exits, self.unverified_exits());
+        check.exits.causes.extend(of_final_wait.causes);
         if check.unknown() > 0 && !check.is_automatic {
             self.progress.update(|progress| progress.unfinished = Some(check.unknown().cast_signed()));
         }

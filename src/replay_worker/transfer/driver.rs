@@ -303,6 +303,10 @@ impl Driver {
                 }
                 EngineEvent::Confirmed(tag)
             }
+            Published::Repeated(tag, copies) => {
+                (0..copies).for_each(|_| self.parts.engine.count_possible_duplicate());
+                self.on_published(Published::Confirmed(tag))
+            }
             Published::Unroutable(tag) => EngineEvent::Unroutable(tag),
             Published::InDoubt(tag, outgoing) => {
                 self.parts.engine.count_possible_duplicate();

@@ -6,5 +6,6 @@ mod archive;
 mod command;
 mod ledger;
 mod order;
+mod progress;
 mod route_changes;
 mod routes;

@@ -3,7 +3,7 @@
 pub mod delayed_retries;
 pub(crate) mod names;
 pub mod outgoing;
-mod partitioning;
+pub mod partitioning;
 pub mod record;
 pub mod topic;
 pub(crate) mod words;

@@ -33,6 +33,12 @@ impl PlacedKeys {
     }
 }
 
+/// The choice of Java's producer. `None` without partitions.
+pub fn partition_of_key(key: &[u8], partitions: usize) -> Option<usize> {
+    let [java, ..] = hash_key(key);
+    (java as usize).checked_rem(partitions)
+}
+
 /// The defaults of Java, librdkafka and Sarama.
 fn hash_key(key: &[u8]) -> [u32; PARTITIONERS] {
     let mut crc = flate2::Crc::new();

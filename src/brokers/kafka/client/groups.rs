@@ -1,6 +1,7 @@
 //! Consumer groups, their members and their commits.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use krafka::KrafkaError;
 use krafka::admin::{
@@ -9,6 +10,7 @@ use krafka::admin::{
     TopicPartition,
 };
 use krafka::error::ErrorCode;
+use redrive_replay::kafka::topic::SharePosition;
 
 use super::connection::{KafkaClient, admin};
 use super::errors::{KafkaCall, Operation, incomplete_response};
@@ -31,6 +33,8 @@ pub(crate) struct GroupList {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Group {
     pub(crate) members: usize,
+    /// A hash of the members' ids and the group's epoch. `None` during a rebalance.
+    pub(crate) stable_members: Option<u64>,
     /// The subscriptions and assignments of the members.
     pub(crate) topics: BTreeSet<String>,
 }
@@ -93,18 +97,22 @@ impl KafkaClient {
         .await
     }
 
-    /// Where the unfinished records of a share group start. Omits partitions that it does not read.
+    /// Omits partitions that the group does not read.
     pub(crate) async fn share_group_offsets(
         &self,
         group: &str,
         topic: &Topic,
-    ) -> Result<Offsets, BrokerError> {
+    ) -> Result<BTreeMap<i32, SharePosition>, BrokerError> {
         self.call(KafkaCall::DescribeGroup(group), |kafka| async move {
             let options = DescribeShareGroupOffsetsOptions::default();
             let results = admin(&kafka).describe_share_group_offsets(group.to_owned(), options).await?;
             let of_topic = results.into_iter().filter(|(key, _)| key.topic == topic.name);
-            // The offset is negative until the group has acknowledged a record.
-            of_topic.map(|(key, state)| Ok((key.partition, state?.start_offset.max(0)))).collect()
+            let mut positions = BTreeMap::new();
+            for (key, state) in of_topic {
+                let state = state?;
+                positions.insert(key.partition, SharePosition { start: state.start_offset, lag: state.lag });
+            }
+            Ok(positions)
         })
         .await
     }
@@ -138,11 +146,17 @@ impl KafkaClient {
 }
 
 fn to_group(description: krafka::Result<ConsumerGroupDescription>) -> krafka::Result<Group> {
-    let members = match description {
-        Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => Vec::new(),
-        description => description?.members,
+    let ConsumerGroupDescription { state, group_epoch, members, .. } = match description {
+        Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => return Ok(Group::default()),
+        description => description?,
     };
-    Ok(Group { members: members.len(), topics: members.into_iter().flat_map(member_topics).collect() })
+    let ids = BTreeSet::from_iter(members.iter().map(|member| &member.member_id));
+    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((ids, group_epoch));
+    Ok(Group {
+        members: members.len(),
+        stable_members: state.eq_ignore_ascii_case("stable").then_some(hash),
+        topics: members.into_iter().flat_map(member_topics).collect(),
+    })
 }
 
 fn member_topics(member: ConsumerGroupMember) -> impl Iterator<Item = String> {

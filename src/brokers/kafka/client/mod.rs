@@ -23,6 +23,6 @@ pub(crate) use self::errors::Operation;
 pub(crate) use self::groups::{Group, GroupList};
 pub(crate) use self::metadata::{LeaderConnection, Topic};
 pub(crate) use self::offsets::{EpochEnd, LeaderEpochs, OffsetAt, OffsetRanges, Offsets};
-pub(crate) use self::producer::{PendingRecord, ProduceError, RecordProducer};
+pub(crate) use self::producer::{PendingRecord, ProduceError, RecordProducer, Written};
 pub(crate) use self::reader::RecordReader;
 pub(crate) use self::topics::TopicCreation;

@@ -40,6 +40,14 @@ impl KafkaClient {
         Ok(self.ranges_and_epochs(topic).await?.0)
     }
 
+    /// From the earliest offset to the high watermark, which includes the records behind an open transaction.
+    pub(crate) async fn written_ranges(&self, topic: &Topic) -> Result<OffsetRanges, BrokerError> {
+        let starts = self.offsets(topic, OffsetAt::Earliest).await?;
+        let ends = self.offsets(topic, OffsetAt::HighWatermark).await?;
+        let pairs = starts.into_iter().zip(ends.into_values());
+        Ok(pairs.map(|((partition, start), end)| (partition, start..end.max(start))).collect())
+    }
+
     /// Adds the current epochs, unless the broker has none.
     pub(crate) async fn ranges_and_epochs(
         &self,

@@ -2,14 +2,13 @@
 
 mod consumer;
 mod leaders;
+mod publisher;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::message::Outgoing;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::log_scope::LogScope;
@@ -17,13 +16,15 @@ use tokio::sync::Mutex as AsyncMutex;
 
 use self::consumer::{PassReader, PassRecords};
 pub(crate) use self::leaders::PartitionLeaders;
-use super::client::{ProduceError, RecordProducer};
+use self::publisher::TargetPublisher;
+use super::client::RecordProducer;
 use super::ledger::{DeadLetterTopic, LedgerClaim, OffsetSet, RecordIdentity};
 use super::queue::{OpenTopic, TopicContext};
+use super::target_consumers::FollowedTargets;
 use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError, SessionOutput, TransferSession,
 };
-use crate::brokers::log_session::{DeadLetterLog, LogAnswer, LogBatch, LogSession, PendingAnswer};
+use crate::brokers::log_session::{DeadLetterLog, LogBatch, LogSession, PendingAnswer};
 
 /// Chooses the partition of a record, in the topic that its routing key names.
 pub(crate) trait RecordPlacement: Send + Sync {
@@ -37,6 +38,7 @@ pub(crate) struct SessionSetup {
     pub(crate) topic: Arc<DeadLetterTopic>,
     pub(crate) context: Arc<dyn TopicContext>,
     pub(crate) placement: Arc<dyn RecordPlacement>,
+    pub(crate) targets: Arc<FollowedTargets>,
     pub(crate) end_offsets: Option<EndOffsets>,
     /// The records that it delivers and counts; `None` for all.
     pub(crate) scope: Option<LogScope>,
@@ -47,7 +49,7 @@ pub(crate) struct SessionSetup {
 
 pub(crate) struct KafkaSession {
     setup: SessionSetup,
-    target_producer: RecordProducer,
+    publisher: TargetPublisher,
     ledger_producer: RecordProducer,
     /// The records of this pass. They don't count as ready.
     delivered: Mutex<OffsetSet>,
@@ -61,7 +63,7 @@ impl KafkaSession {
         output: SessionOutput,
     ) -> Result<Arc<dyn TransferSession>, BrokerError> {
         let session = Self {
-            target_producer: setup.topic.client.producer().await?,
+            publisher: TargetPublisher::new(setup.topic.client.producer().await?, setup.targets.clone()),
             ledger_producer: setup.topic.client.ledger_producer(),
             setup,
             delivered: Mutex::default(),
@@ -169,14 +171,7 @@ impl DeadLetterLog for KafkaSession {
             let partition = self.setup.placement.place(&pending.message).await?;
             let message =
                 Arc::try_unwrap(pending).map_or_else(|shared| shared.message.clone(), |own| own.message);
-            let record = NewRecord::from_parts(message.properties, message.body);
-            let written = self.target_producer.enqueue(&message.routing_key, partition, record).await;
-            let answer = written.map(|result| match result {
-                Ok(_) => Ok(LogAnswer::Stored),
-                Err(ProduceError::Rejected(why)) => Ok(LogAnswer::Rejected(why)),
-                Err(ProduceError::Broker(error)) => Err(ScanError::Broker(error)),
-            });
-            Ok(answer.boxed())
+            Ok(self.publisher.publish(message, partition).await)
         })
     }
 

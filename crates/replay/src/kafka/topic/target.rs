@@ -3,8 +3,7 @@
 use redrive_topology::routes::notes::list_names;
 
 use super::facts::TopicFacts;
-use super::groups::ReadingGroups;
-use crate::kafka::names::retry_delay;
+use super::groups::{ReadingGroup, ReadingGroups, is_same_group};
 use crate::kafka::outgoing::OutgoingRecords;
 use crate::plan::preflight::{
     FANOUT_CHECK, GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,
@@ -15,12 +14,13 @@ use crate::run::setting_names::{NamedSetting, SettingNames};
 /// The settings of a run that affect these findings.
 #[derive(Clone, Debug, Default)]
 pub struct TargetRequest {
-    pub(super) consumer_group: Option<String>,
+    pub consumer_group: Option<String>,
     pub(super) work_topic: String,
     pub(super) allows_fanout: bool,
     /// Whether recovery has created the replay, so that no user reads its warnings.
     pub(super) is_automatic: bool,
     pub(super) requires_consumers: bool,
+    pub(super) waits_for_returns: bool,
     pub(super) max_lag: Option<u64>,
     pub(super) names: SettingNames,
 }
@@ -33,9 +33,30 @@ impl TargetRequest {
             allows_fanout: settings.asked.allow_fanout,
             is_automatic: settings.criteria.recovery.is_some(),
             requires_consumers: settings.guard.require_consumers,
+            waits_for_returns: !settings.guard.wait_for_returns.is_zero(),
             max_lag: settings.guard.pause_above_target_depth,
             names: settings.names,
         }
+    }
+
+    /// Whether a record goes first in each partition in which the group has no commit.
+    pub fn waits_for_commits(&self, group: &ReadingGroup) -> bool {
+        self.requires_consumers || self.is_automatic || (self.waits_for_returns && group.members != Some(0))
+    }
+
+    /// Why a run ends after it has waited for such a commit in vain.
+    pub fn describe_missing_commit(&self, topic: &str, partition: i32) -> String {
+        let problem = format!(
+            "no consumer has committed in partition {partition} of {topic:?}, so one with auto.offset.reset=latest could skip the records: check the consumers, and end any open transaction"
+        );
+        if self.is_automatic {
+            return problem;
+        }
+        format!(
+            "{problem}. If they never commit, use {} and set {} to 0s",
+            self.names.without_consumers(),
+            self.names.name(NamedSetting::WAIT_FOR_RETURNS)
+        )
     }
 
     fn fanout_remedy(&self) -> String {
@@ -72,8 +93,8 @@ impl TopicTarget {
             self.check_hidden_groups(),
             self.check_failed_groups(records),
             self.check_failed_group_reads(records),
-            self.check_consumers(),
-            self.check_lag(),
+            self.check_consumers(records),
+            self.check_lag(records),
             self.check_partitions(records).or_else(|| self.check_moved_keys(records)),
             self.check_size(records),
             Self::check_order(records),
@@ -161,11 +182,10 @@ impl TopicTarget {
 
     /// Otherwise the records would count as replayed, although only a healthy group has got them.
     fn check_failed_group_reads(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
-        // Spring appends the suffix of a retry topic to the name of its group.
-        let is_same = |a: &str, b: &str| a == b || retry_delay(a, b).or(retry_delay(b, a)).is_some();
         let readers = &self.readers.groups;
         let mut failed = self.request.consumer_group.iter().chain(&records.groups);
-        let absent = failed.find(|failed| !readers.iter().any(|reader| is_same(failed, &reader.name)))?;
+        let absent =
+            failed.find(|failed| !readers.iter().any(|reader| is_same_group(failed, &reader.name)))?;
         if readers.is_empty() || !self.readers.is_complete {
             return None;
         }
@@ -184,10 +204,17 @@ impl TopicTarget {
         Some(PreflightFinding::warning("TargetOtherGroup", problem))
     }
 
-    fn check_consumers(&self) -> Option<PreflightFinding> {
+    fn followed_group(&self, records: &OutgoingRecords) -> Option<ReadingGroup> {
+        match &self.request.consumer_group {
+            Some(own) => self.readers.followed(&[own.clone()].into()),
+            None => self.readers.followed(&records.groups),
+        }
+    }
+
+    fn check_consumers(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
         let name = &self.topic.name;
-        let group = self.readers.watched(self.request.consumer_group.as_deref());
-        match group.and_then(|group| group.members) {
+        let group = self.followed_group(records);
+        match group.as_ref().and_then(|group| group.members) {
             None if self.request.requires_consumers => {
                 let message = format!(
                     "the consumers of {name:?} can't be counted, so the replay does not wait for one"
@@ -207,15 +234,24 @@ impl TopicTarget {
                 );
                 Some(PreflightFinding::warning("TargetUnread", message))
             }
-            _ => None,
+            _ => {
+                let is_at_risk = |group: &ReadingGroup| {
+                    group.position.lacks_commit(None) && !self.request.waits_for_commits(group)
+                };
+                let message = format!(
+                    "the group {:?} has no commit in some partitions of {name:?}, and can skip the replayed records there: start its next consumer with auto.offset.reset=earliest",
+                    group.filter(is_at_risk)?.name
+                );
+                Some(PreflightFinding::warning("TargetUnread", message))
+            }
         }
     }
 
-    fn check_lag(&self) -> Option<PreflightFinding> {
+    fn check_lag(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
         let name = &self.topic.name;
         let limit = self.request.max_lag?;
         let setting = self.request.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH);
-        let Some(group) = self.readers.watched(self.request.consumer_group.as_deref()) else {
+        let Some(group) = self.followed_group(records) else {
             let message =
                 format!("{setting} needs the lag of {name:?}: grant the ACL Describe on its consumer group");
             return Some(PreflightFinding::error("TargetDepth", message));

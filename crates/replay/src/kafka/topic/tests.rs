@@ -36,6 +36,7 @@ fn group(name: &str, members: u64, lag: u64) -> ReadingGroup {
     ReadingGroup {
         name: name.to_owned(),
         members: Some(members),
+        stable_members: None,
         position: GroupPosition { lag, ..GroupPosition::default() },
     }
 }
@@ -186,10 +187,33 @@ fn lag_leaves_out_expired_records_and_includes_partitions_without_a_commit() {
 fn depth_is_the_lag_of_the_own_or_the_slowest_running_group() {
     let groups = vec![group("abandoned", 0, 900), group("fast", 1, 1), group("slow", 1, 7)];
     let mut readers = ReadingGroups { groups, ..ReadingGroups::default() };
-    assert_eq!(readers.watched(None), Some(group("slow", 1, 7)));
-    assert_eq!(readers.watched(Some("fast")), Some(group("fast", 1, 1)));
+    assert_eq!(readers.followed(&BTreeSet::new()), Some(group("slow", 1, 7)));
+    assert_eq!(readers.followed(&["fast".to_owned()].into()), Some(group("fast", 1, 1)));
     readers.groups.truncate(1);
-    assert_eq!(readers.watched(None), None, "a hidden group may be running");
+    assert_eq!(readers.followed(&BTreeSet::new()), None, "a hidden group may be running");
+}
+
+#[rstest]
+#[case::stopped(&["billing"], (0, 900))]
+#[case::retry_topic(&["mail"], (1, 1))]
+#[case::several(&["billing", "mail"], (0, 900))]
+#[case::no_reader(&["other"], (1, 7))]
+fn failed_group_is_followed_whatever_other_groups_do(#[case] failed: &[&str], #[case] wanted: (u64, u64)) {
+    let groups = vec![group("mail-retry-1000", 1, 1), group("billing", 0, 900), group("slow", 1, 7)];
+    let readers = ReadingGroups { groups, ..ReadingGroups::default() };
+    let followed = readers.followed(&failed.iter().map(ToString::to_string).collect()).unwrap();
+    assert_eq!((followed.members.unwrap(), followed.position.lag), wanted);
+}
+
+#[test]
+fn partition_without_a_commit_gets_a_warning_only_if_the_replay_does_not_wait_for_one() {
+    let mut target = target(&["billing"], true);
+    target.readers.groups[0].position = GroupPosition::new(&[(0, 0..0), (1, 0..0)].into(), &[(0, 0)].into());
+    assert_eq!(check(&target), "Warning TargetUnread");
+    target.request.waits_for_returns = true;
+    assert_eq!(check(&target), "");
+    target.readers.groups[0].members = Some(0);
+    assert_eq!(check(&target), "Warning TargetUnread");
 }
 
 #[rstest]

@@ -3,6 +3,7 @@
 //! The pace, the replay guard, the rounds of an adaptive pace and the result all follow from it. A finished message has
 //! succeeded, or is a dead letter again: `returns` finds out which. Times count from any fixed moment.
 
+mod deliveries;
 mod history;
 mod position;
 mod queue;
@@ -11,6 +12,7 @@ mod tests;
 
 use std::time::Duration;
 
+use self::deliveries::DeliveryCheck;
 use self::history::NumberHistory;
 pub use self::position::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use self::queue::QueueProgress;
@@ -107,12 +109,17 @@ pub struct ConsumerProgress {
     /// The part of that depth which is above the earlier depths.
     growth: NumberHistory,
     finished: FinishedMessages,
+    /// When `finished` last rose.
+    finished_at: Duration,
+    deliveries: DeliveryCheck,
 }
 
 impl ConsumerProgress {
     /// `before` must be from before the first move, or else empty.
     pub fn new(before: ProgressSample, failure_time: FailureTime) -> Self {
         Self {
+            finished_at: Duration::ZERO,
+            deliveries: DeliveryCheck::new(&before.target),
             retries: RetryDepths::new(before.retrying()),
             last_attempt: QueueProgress::new(before.target.clone(), Duration::ZERO),
             target: QueueProgress::new(before.target, failure_time.duration()),
@@ -132,6 +139,17 @@ impl ConsumerProgress {
         self.finished
     }
 
+    /// A lower bound for the messages that have left the target without a delivery. Moved ones among them are not
+    /// finished, although [`Self::finished`] includes them, because no wait would bring their result.
+    pub fn undelivered(&self) -> u64 {
+        self.deliveries.undelivered
+    }
+
+    /// Whether [`Self::undelivered`] can still rise because of the messages that count as finished.
+    pub fn awaits_deliveries(&self) -> bool {
+        self.deliveries.awaits_counter(self.finished_at)
+    }
+
     /// The messages whose first attempt is presumably over.
     pub fn tried(&self) -> u64 {
         self.target.finished.presumed
@@ -146,6 +164,7 @@ impl ConsumerProgress {
     pub fn record(&mut self, moved: u64, sample: &ProgressSample, now: Duration) {
         let retrying = sample.retrying();
         self.target.record(moved, sample.target.clone(), now);
+        self.deliveries.record(moved, &sample.target, now);
         self.retries.record(retrying);
         self.has_seen_retries |= retrying > 0;
         self.moved.record(moved, now);
@@ -164,6 +183,9 @@ impl ConsumerProgress {
             }
             FailureTime::InQueues(time) => self.count_past_retries(sample, time, now),
         };
+        if presumed.max(certain) > self.finished.presumed {
+            self.finished_at = now;
+        }
         self.finished.raise(certain, presumed);
         if moved > 0 && self.finished.presumed >= moved {
             self.retries = RetryDepths::new(retrying);

@@ -16,12 +16,16 @@ pub struct QueuePosition {
     /// How old both counts can be.
     pub delay: Duration,
     pub order: QueueOrder,
+    /// Whether later messages can overtake ready ones.
+    pub has_priorities: bool,
+    /// The counter of all deliveries, including repeated ones. It is late, can restart, and can be missing.
+    pub deliveries: Option<u64>,
 }
 
 /// What shows that consumers have passed a message, although later ones keep the queue from emptying.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum QueueOrder {
-    /// The uncommitted offsets of each partition.
+    /// The unfinished offsets of each partition.
     Offsets(BTreeMap<i32, Range<u64>>),
     /// The sequences up to which all messages are acknowledged, delivered and stored.
     Sequences { acknowledged: u64, delivered: u64, stored: u64 },

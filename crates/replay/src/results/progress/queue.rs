@@ -89,6 +89,7 @@ struct QueueSamples {
     last_increase: Duration,
     departures: QueueDepartures,
     has_live_traffic: bool,
+    has_priorities: bool,
     /// How long a failure takes by the queue's settings.
     failure_time: Duration,
 }
@@ -156,6 +157,7 @@ impl QueueSamples {
         if position.depth() > self.last.depth() {
             self.last_increase = now;
         }
+        self.has_priorities |= position.has_priorities || self.before.has_priorities;
         self.last = position;
         self.now = now;
     }
@@ -203,7 +205,8 @@ impl QueueSamples {
         Some(UnfinishedMessages { at_most, presumed })
     }
 
-    /// A partition that has not grown has no moved record, however far behind it is.
+    /// A partition that has not grown has no moved record, however far behind it is. Its end falls when its last moved
+    /// records are dead letters again.
     fn by_offsets(
         &self,
         current: &BTreeMap<i32, Range<u64>>,
@@ -216,7 +219,9 @@ impl QueueSamples {
                 _ => None,
             };
             if earlier_end != Some(*end) {
-                left += end.saturating_sub(current.get(partition).map_or(0, |range| range.start));
+                left += current
+                    .get(partition)
+                    .map_or(*end, |range| range.end.min(*end).saturating_sub(range.start));
             }
         }
         UnfinishedMessages { at_most: left, presumed: left }
@@ -261,7 +266,9 @@ impl QueueSamples {
         let suspect = if self.is_draining() { self.last.held } else { self.newly_held() };
         let presumed = if is_overdue || has_backlog { in_front } else { in_front.max(suspect) };
         let overtaken = if self.last.held == 0 { self.last.ready } else { self.last.held };
-        UnfinishedMessages { at_most: in_front + overtaken, presumed }
+        // With priorities, any ready message may be a moved one too.
+        let at_most = if self.has_priorities { self.last.depth() } else { in_front + overtaken };
+        UnfinishedMessages { at_most, presumed }
     }
 
     /// Live traffic hides the moved messages among others, so that only the time of a failure is left as evidence.

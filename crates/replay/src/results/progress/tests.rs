@@ -20,7 +20,10 @@ fn follow(failure_time: u64, sample_at: impl Fn(u64) -> ProgressSample) -> Optio
 
 fn sample(ready: u64, held: u64, order: QueueOrder) -> ProgressSample {
     let delay = if order == QueueOrder::Unordered { LEASED_COUNT_DELAY } else { Duration::ZERO };
-    ProgressSample { target: QueuePosition { ready, held, delay, order }, retry_queues: Vec::new() }
+    ProgressSample {
+        target: QueuePosition { ready, held, delay, order, ..QueuePosition::default() },
+        retry_queues: Vec::new(),
+    }
 }
 
 /// The moved messages, while they are in the queue.
@@ -139,4 +142,59 @@ fn retry_queue_prolongs_the_wait_only_if_moved_messages_may_have_entered_it(
         retry_queues: vec![QueuePosition { ready: retrying(second), ..QueuePosition::empty() }],
     });
     assert_eq!(end, Some(expected));
+}
+
+#[test]
+fn messages_that_others_may_have_overtaken_are_never_certain() {
+    let end = follow(0, |second| {
+        let mut sample = sample(100, 1, QueueOrder::Deliveries(Some(second / 5 * 5)));
+        sample.target.has_priorities = second == 20;
+        sample
+    });
+    assert_eq!(end, Some((111, 0)));
+}
+
+/// As [`follow`], with the depth, the held messages and the deliveries at each second. The broker's counter changes every
+/// five seconds. Returns the second at which the result is known, and the messages that have left without a delivery.
+fn follow_deliveries(delay: u64, truth: fn(u64) -> (u64, u64, u64)) -> Option<(u64, u64)> {
+    let sample_at = |second: u64| {
+        let (depth, held, _) = truth(second.saturating_sub(delay));
+        let deliveries = Some(700 + truth(second / 5 * 5).2);
+        let mut sample = sample(depth - held, held, QueueOrder::Deliveries(deliveries));
+        sample.target = QueuePosition { deliveries, delay: Duration::from_secs(delay), ..sample.target };
+        sample
+    };
+    let mut progress = ConsumerProgress::new(sample_at(0), FailureTime::default());
+    (1..3_600).find_map(|second| {
+        progress.record(MOVED, &sample_at(second), Duration::from_secs(second));
+        let is_known = progress.finished().presumed == MOVED && !progress.awaits_deliveries();
+        is_known.then_some((second, progress.undelivered()))
+    })
+}
+
+#[rstest]
+#[case::fast_consumer(|second: u64| (0, 0, MOVED * second.min(1)), [2, 8])]
+#[case::slow_jobs(|second: u64| (moved_during(1..40, second), moved_during(1..40, second), MOVED * second.min(1)), [41, 47])]
+#[case::backlog(|second: u64| (320_u64.saturating_sub(10 * second), 0, 10 * second.min(32)), [35, 38])]
+fn healthy_consumer_delays_the_result_only_until_its_backlog_is_counted(
+    #[case] truth: fn(u64) -> (u64, u64, u64),
+    #[case] latest_ends: [u64; 2],
+) {
+    for (delay, latest) in [0, 6].into_iter().zip(latest_ends) {
+        let end = follow_deliveries(delay, truth);
+        assert!(matches!(end, Some((second, 0)) if second <= latest + 1), "{delay}: {end:?}");
+    }
+}
+
+#[rstest]
+#[case::purged(|second| (moved_during(1..20, second), 0, 0))]
+#[case::expired_one_by_one(|second: u64| (moved_during(1..25, second).min(25_u64.saturating_sub(second)), 0, 0))]
+#[case::dropped_from_the_head(|second| (moved_during(1..20, second).min(3), 0, if second < 20 { 0 } else { 3 }))]
+#[case::purged_after_much_traffic(|second: u64| (if second < 60 { 900 } else { 0 }, 0, 15 * second.min(60)))]
+fn messages_that_leave_without_a_delivery_are_reported(
+    #[case] truth: fn(u64) -> (u64, u64, u64),
+    #[values(0, 6)] delay: u64,
+) {
+    let end = follow_deliveries(delay, truth);
+    assert!(matches!(end, Some((_, 1..))), "{end:?}");
 }

@@ -38,6 +38,12 @@ impl Trio {
         self.call(&["trio", "kill", &node.to_string()]).await;
     }
 
+    /// Evaluates an Erlang expression on a node.
+    #[allow(dead_code, reason = "not every suite needs it")]
+    pub(crate) async fn evaluate(&self, node: usize, expression: &str) {
+        self.call(&["trio", "ctl", &node.to_string(), "eval", expression]).await;
+    }
+
     /// Restarts a node, and waits until it responds.
     pub(crate) async fn start_again(&self, node: usize) {
         self.call(&["trio", "start", &node.to_string()]).await;

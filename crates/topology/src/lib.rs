@@ -21,6 +21,7 @@ pub mod mismatch;
 pub mod model;
 pub mod names;
 pub mod observed;
+pub mod outage;
 pub mod ownership;
 pub mod pipeline;
 pub mod plan;

@@ -11,6 +11,7 @@ use std::ops::Range;
 
 use super::model::{Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType};
 use super::names::OWNER_EXCHANGE;
+use super::outage::QueueOutage;
 use super::plan::Step;
 
 /// Version and capabilities of a broker.
@@ -148,6 +149,9 @@ pub struct Observed {
     /// The version of the broker that was read.
     #[doc(hidden)]
     pub version: Option<(u32, u32, u32)>,
+    /// The queues that are down with their nodes.
+    #[doc(hidden)]
+    pub outages: BTreeMap<String, QueueOutage>,
     /// The bindings, sorted by destination.
     bindings: Vec<Binding>,
     /// Each destination's range in `bindings`.

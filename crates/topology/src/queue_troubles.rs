@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::consumers::ConsumerVerdict;
 use super::desired::{Desired, QueuePurpose};
+use super::outage::QueueOutage;
 use super::plan::{Blocked, BlockedBy};
 
 /// Findings about the queues of a vhost, from several reads.
@@ -37,6 +38,17 @@ pub struct QueueTrouble {
 /// move from its work queue and its retry queues, old generations included.
 #[must_use]
 pub fn troubles(desired: &Desired, draining: &[String], seen: &QueueFindings) -> Vec<QueueTrouble> {
+    troubles_with_nodes(desired, draining, seen, &BTreeMap::new())
+}
+
+/// As [`troubles`], and names the stopped nodes of unavailable queues.
+#[must_use]
+pub fn troubles_with_nodes(
+    desired: &Desired,
+    draining: &[String],
+    seen: &QueueFindings,
+    outages: &BTreeMap<String, QueueOutage>,
+) -> Vec<QueueTrouble> {
     let named = |is_meant: fn(&QueuePurpose) -> bool| {
         let meant = desired.queues.iter().filter(move |queue| is_meant(&queue.role));
         meant.map(|queue| queue.queue.name.as_str())
@@ -46,10 +58,11 @@ pub fn troubles(desired: &Desired, draining: &[String], seen: &QueueFindings) ->
     let dying = named(|role| matches!(role, QueuePurpose::Retry { .. } | QueuePurpose::Source));
     let dying = dying.chain(draining.iter().map(String::as_str));
     let stuck = dying.filter(|name| seen.stuck.contains(*name));
-    let stuck = stuck.map(|name| StoredQueueProblem::Stuck.to_trouble(name));
+    let stuck = stuck.map(|name| StoredQueueProblem::Stuck.to_trouble(name, None));
     let all: BTreeSet<&str> = named(|_| true).chain(draining.iter().map(String::as_str)).collect();
     let unavailable = all.into_iter().filter(|name| seen.unavailable.contains(*name));
-    let unavailable = unavailable.map(|name| StoredQueueProblem::Unavailable.to_trouble(name));
+    let unavailable =
+        unavailable.map(|name| StoredQueueProblem::Unavailable.to_trouble(name, outages.get(name)));
     consumed.chain(stuck).chain(unavailable).collect()
 }
 
@@ -73,9 +86,14 @@ pub enum StoredQueueProblem {
 }
 
 impl StoredQueueProblem {
-    fn to_trouble(self, queue: &str) -> QueueTrouble {
+    fn to_trouble(self, queue: &str, outage: Option<&QueueOutage>) -> QueueTrouble {
         let mut blocked = self.stored_part(queue);
-        blocked.why.push_str(self.advice());
+        blocked.why += &match outage {
+            Some(outage) => {
+                format!("start the {}, and the queue recovers with its messages", outage.name_nodes())
+            }
+            None => self.advice().to_owned(),
+        };
         QueueTrouble { blocked, by: None }
     }
 
@@ -345,7 +363,7 @@ mod tests {
     fn stored_problem_is_read_back_only_for_its_kind_and_queue() {
         let problems = [StoredQueueProblem::Stuck, StoredQueueProblem::Unavailable];
         for written in problems {
-            let message = format!("x; {}; and 2 more", written.to_trouble("orders").blocked);
+            let message = format!("x; {}; and 2 more", written.to_trouble("orders", None).blocked);
             for read in problems {
                 assert_eq!(read.is_reported_in(&message, "orders"), read == written);
                 assert!(!read.is_reported_in(&message, "rders"));

@@ -14,6 +14,9 @@ const LOGIN_PREFIX: char = ':';
 /// The status of an error that has no code from the broker.
 pub(in crate::brokers) const NO_STATUS: u16 = 0;
 
+/// RabbitMQ's reply code for a queue whose node is down. A missing queue has an error of its own.
+const NODE_DOWN: u16 = 404;
+
 /// The cause of a [`BrokerError`], for logs only. Its text may come from an unknown server, so it must not appear in a
 /// status.
 pub type ErrorSource = Arc<dyn Error + Send + Sync>;
@@ -213,7 +216,11 @@ fn same_text(wanted: &str, found: &str) -> &'static str {
 }
 
 fn answered_status(status: u16) -> String {
-    if status == NO_STATUS { String::new() } else { format!("the broker answers {status}: ") }
+    if matches!(status, NO_STATUS | NODE_DOWN) {
+        String::new()
+    } else {
+        format!("the broker answers {status}: ")
+    }
 }
 
 fn describe_failure(status: u16) -> String {
@@ -252,9 +259,14 @@ impl BrokerError {
         Self::Unauthorized { address, username: format!("{LOGIN_PREFIX}{login}") }
     }
 
-    /// Whether a queue exists, but the only node that has it is down.
+    /// `reason` names the node and the remedy.
+    pub(in crate::brokers) fn node_down(action: String, reason: String) -> Self {
+        Self::Refused { action, status: NODE_DOWN, reason }
+    }
+
+    /// Whether a queue exists, but a node that it needs is down.
     pub(crate) fn is_node_down(&self) -> bool {
-        matches!(self, Self::Refused { status: 404, .. })
+        matches!(self, Self::Refused { status: NODE_DOWN, .. })
     }
 
     /// Whether the same call can succeed later without any change, so that it is worth a retry with backoff. Other
@@ -270,6 +282,7 @@ impl BrokerError {
             | Self::Unlistable { .. }
             | Self::NotStarted { .. }
             | Self::TermOver
+            | Self::Refused { status: NODE_DOWN, .. }
             | Self::InUse { .. } => true,
             Self::AddressRefused { .. }
             | Self::Unauthorized { .. }

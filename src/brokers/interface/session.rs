@@ -49,8 +49,14 @@ pub(crate) trait TransferSession: Send + Sync {
     /// Removes a delivery from the replayed queue; with `multiple`, also all earlier ones of its channel.
     fn acknowledge(&self, channel: u16, number: u64, multiple: bool);
 
-    /// Returns when all earlier acknowledgements are durable, and these channels' messages are ready again, in order.
+    /// Returns when all earlier acknowledgements are durable or count as [unproven](Self::unproven_acks), and these
+    /// channels' messages are ready again, in order. A flush with channels ends a pass, and leaves none unproven.
     fn flush(&self, requeues: Vec<Requeue>) -> BoxFuture<'_, Result<(), BrokerError>>;
+
+    /// The flushed messages that can still return to the queue if the session ends.
+    fn unproven_acks(&self) -> u64 {
+        0
+    }
 
     /// The replayed queue under this session's lock, for a scan between two passes. Drop it instead of closing it.
     fn open_queue(&self) -> BoxFuture<'_, Result<Box<dyn DeadLetterQueue>, BrokerError>>;
@@ -135,8 +141,7 @@ pub(crate) enum Published {
     Unroutable(Tag),
     /// With the message, which is published again later.
     Refused(Tag, Arc<PendingPublish>),
-    /// As `Refused`, but the answer was lost, so the message may have arrived.
-    #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
+    /// As `Refused`, but the message may have arrived.
     InDoubt(Tag, Arc<PendingPublish>),
 }
 

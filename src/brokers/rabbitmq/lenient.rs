@@ -5,12 +5,15 @@
 //! for the broker (IMM-15).
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 
 use redrive_topology::model::{Arg, Args};
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
+
+use super::refusal::bounded;
 
 /// A JSON object that decodes only the fields it needs.
 pub(crate) trait Row: Default {
@@ -205,6 +208,17 @@ pub(crate) fn take<'de, A: MapAccess<'de>, T>(
     let value = convert(map.next_value()?);
     if slot.is_none() {
         *slot = value;
+    }
+    Ok(true)
+}
+
+/// Decodes a list of names, and stores it if the slot is empty.
+pub(crate) fn take_names<'de, A: MapAccess<'de>>(
+    slot: &mut Option<BTreeSet<String>>,
+    map: &mut A,
+) -> Result<bool, A::Error> {
+    if let serde_json::Value::Array(names) = map.next_value()? {
+        slot.get_or_insert_with(|| names.iter().filter_map(serde_json::Value::as_str).map(bounded).collect());
     }
     Ok(true)
 }

@@ -18,7 +18,7 @@ use super::http::{
 };
 use super::lenient::Lenient;
 use super::path;
-use super::totals::{SharedLists, TOTALS};
+use super::totals_list::{SharedLists, TOTALS};
 use super::wire::QueueRow;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
@@ -325,7 +325,10 @@ impl Management {
     }
 
     pub(super) async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
-        let mut row = self.queue_row(vhost, queue, TOTALS).await?;
+        let mut row = match self.queue_row(vhost, queue, TOTALS).await {
+            Ok(row) => row,
+            Err(error) => return Err(self.explain_failure(vhost, &[queue.to_owned()].into(), error).await),
+        };
         self.correct_totals(vhost, std::slice::from_mut(&mut row)).await?;
         Ok(row)
     }

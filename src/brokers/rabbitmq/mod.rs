@@ -38,6 +38,7 @@ mod objects;
 #[cfg(test)]
 #[cfg(feature = "service-tests")]
 mod on_broker;
+mod outages;
 mod path;
 mod position;
 mod queue_writer;
@@ -51,6 +52,7 @@ pub(super) mod tls;
 mod token_file;
 mod topology_client;
 mod totals;
+mod totals_list;
 mod traffic;
 mod vhost_consumers;
 mod vhosts;

@@ -48,6 +48,9 @@ impl Management {
             self.each("exchanges", EXCHANGES, vhost, &names.exchanges, ExchangeRow::into_exchange),
         )?;
         queues.into_iter().for_each(|row: QueueRow| row.add_to(&mut observed));
+        if !observed.unavailable.is_empty() {
+            observed.outages = self.outages(vhost).await;
+        }
         observed.exchanges.extend(exchanges);
         let bindings = self.bindings_of(vhost, &observed, &names.closed).await?;
         observed.set_bindings(bindings);
@@ -70,7 +73,10 @@ impl Management {
     }
 
     async fn queue_rows(&self, vhost: &str, names: &BTreeSet<String>) -> Result<Vec<QueueRow>, BrokerError> {
-        let mut rows = self.each("queues", QUEUES, vhost, names, Some).await?;
+        let mut rows = match self.each("queues", QUEUES, vhost, names, Some).await {
+            Ok(rows) => rows,
+            Err(error) => return Err(self.explain_failure(vhost, names, error).await),
+        };
         self.correct_totals(vhost, &mut rows).await?;
         Ok(rows)
     }

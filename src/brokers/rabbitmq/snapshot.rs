@@ -20,15 +20,15 @@ use crate::brokers::interface::BrokerError;
 pub(super) const QUEUES: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,durable,auto_delete,exclusive,arguments,state,messages,messages_ready,messages_unacknowledged";
 /// Omits the totals. With them the broker leaves out unavailable queues (QQ-07, measured on 4.0.5 and 4.3.6), although
 /// these still exist with all their messages.
-const ALL_QUEUES: &str =
-    "?disable_stats=true&columns=name,type,durable,auto_delete,exclusive,arguments,state";
+pub(super) const ALL_QUEUES: &str =
+    "?disable_stats=true&columns=name,type,durable,auto_delete,exclusive,arguments,state,node,members,online";
 pub(super) const EXCHANGES: &str =
     "?disable_stats=true&columns=name,type,durable,auto_delete,internal,arguments";
 const BINDINGS: &str = "?columns=source,destination,destination_type,routing_key,arguments";
 
 impl Management {
     /// Reads queues with their totals, exchanges, bindings, policies and operator policies of a vhost: five requests in
-    /// parallel, and one more if the list of queues has left some out.
+    /// parallel, and one more if queues are unavailable.
     ///
     /// The five lists are not read atomically: a concurrent change can appear in only some of them. The next snapshot
     /// shows all of it.
@@ -41,12 +41,12 @@ impl Management {
         self.snapshot_with(vhost, QUEUES, QueueRow::add_to).await
     }
 
-    /// As [`Management::snapshot`], without totals and availability, for which the broker would query every queue.
+    /// As [`Management::snapshot`], without totals, for which the broker would query every queue.
     ///
     /// # Errors
     /// As [`Management::snapshot`].
     pub async fn declarations(&self, vhost: &str) -> Result<Observed, BrokerError> {
-        self.snapshot_with(vhost, ALL_QUEUES, |row, observed| observed.queues.extend(row.into_queue())).await
+        self.snapshot_with(vhost, ALL_QUEUES, QueueRow::add_declaration).await
     }
 
     async fn snapshot_with(
@@ -80,7 +80,7 @@ impl Management {
         observed.operator_policies = operator_policies;
         observed.set_bindings(bindings);
         existing.retain(|name| !observed.queues.contains_key(name));
-        if !existing.is_empty() {
+        if !existing.is_empty() || !observed.unavailable.is_empty() {
             self.list("queues", ALL_QUEUES, vhost, |row: QueueRow| row.add_left_out(&mut observed)).await?;
         }
         Ok(observed)

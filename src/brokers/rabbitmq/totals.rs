@@ -5,40 +5,13 @@
 //! A name filter would save little, because the broker builds the whole list first. Concurrent reads share one instead.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Weak};
 
-use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::Instant;
 
 use super::management::Management;
+use super::totals_list::{TOTALS, TotalsList};
 use super::wire::QueueRow;
 use crate::brokers::interface::BrokerError;
-
-pub(super) const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,state,messages,messages_ready,messages_unacknowledged";
-
-/// The last list of each vhost. It exists only while a caller needs it, and is locked during a request.
-#[derive(Debug, Default)]
-pub(super) struct SharedLists(parking_lot::Mutex<HashMap<String, Weak<SharedList>>>);
-
-type SharedList = AsyncMutex<Option<TotalsList>>;
-
-struct TotalsList {
-    requested: Instant,
-    rows: Result<HashMap<String, QueueRow>, BrokerError>,
-}
-
-impl SharedLists {
-    fn of_vhost(&self, vhost: &str) -> Arc<SharedList> {
-        let mut lists = self.0.lock();
-        if let Some(list) = lists.get(vhost).and_then(Weak::upgrade) {
-            return list;
-        }
-        let list = Arc::default();
-        lists.retain(|_, list| list.strong_count() > 0);
-        lists.insert(vhost.to_owned(), Arc::downgrade(&list));
-        list
-    }
-}
 
 impl Management {
     /// Corrects the totals of rows from single reads, from a list that is requested after this call has begun. The

@@ -7,7 +7,7 @@ use serde::de::MapAccess;
 
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
-use super::totals::TOTALS;
+use super::totals_list::TOTALS;
 use super::wire::QueueRow;
 use crate::brokers::interface::BrokerError;
 

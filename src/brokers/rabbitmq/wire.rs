@@ -1,13 +1,15 @@
 //! The formats of the management API's responses, and the fields that Redrive keeps.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use redrive_topology::model::{ApplyTo, Arg, Args, Binding, Destination, Policy, QueueType};
 use redrive_topology::observed::{Observed, ObservedExchange, ObservedQueue, Totals};
+use redrive_topology::outage::QueueOutage;
 use serde::de::MapAccess;
 use serde_json::value::RawValue;
 
-use super::lenient::{self, Row, Scalar, take, take_table};
+use super::lenient::{self, Row, Scalar, take, take_names, take_table};
+use super::refusal::bounded;
 
 /// A queue of `/api/queues`.
 #[derive(Default)]
@@ -19,6 +21,9 @@ pub(crate) struct QueueRow {
     exclusive: Option<bool>,
     arguments: Option<Args>,
     state: Option<String>,
+    node: Option<String>,
+    members: Option<BTreeSet<String>>,
+    online: Option<BTreeSet<String>>,
     messages: Option<i64>,
     ready: Option<i64>,
     unacknowledged: Option<i64>,
@@ -38,6 +43,9 @@ impl Row for QueueRow {
             "exclusive" => take(&mut self.exclusive, map, Scalar::bool),
             "arguments" => take_table(&mut self.arguments, map),
             "state" => take(&mut self.state, map, Scalar::text),
+            "node" => take(&mut self.node, map, Scalar::text),
+            "members" => take_names(&mut self.members, map),
+            "online" => take_names(&mut self.online, map),
             "messages" => take(&mut self.messages, map, Scalar::int),
             "messages_ready" => take(&mut self.ready, map, Scalar::int),
             "messages_unacknowledged" => take(&mut self.unacknowledged, map, Scalar::int),
@@ -60,6 +68,18 @@ impl QueueRow {
     /// Whether the queue is available. It is not if its nodes are down or it has no majority.
     pub(crate) fn is_available(&self) -> bool {
         self.state.as_deref().is_none_or(|state| matches!(state, "running" | "idle" | "flow"))
+    }
+
+    /// The queue's name and its stopped nodes, if a list shows it as down.
+    pub(super) fn outage(&self) -> Option<(String, QueueOutage)> {
+        let outage = match (&self.members, &self.online) {
+            (Some(members), Some(online)) => QueueOutage::of_members(members, online)?,
+            (None, _) if self.state.as_deref() == Some("down") => {
+                QueueOutage::of_node(bounded(self.node.as_ref()?))
+            }
+            _ => return None,
+        };
+        Some((self.name.clone()?, outage))
     }
 
     /// Whether this row of a single read lacks reliable totals. Before RabbitMQ 3.13 such a row comes from the
@@ -89,8 +109,15 @@ impl QueueRow {
         observed.queues.insert(name, queue);
     }
 
+    /// Adds a queue from a list without totals.
+    pub(super) fn add_declaration(self, observed: &mut Observed) {
+        observed.outages.extend(self.outage());
+        observed.queues.extend(self.into_queue());
+    }
+
     /// Adds a queue that the list with totals leaves out, as it does with unavailable queues.
     pub(crate) fn add_left_out(self, observed: &mut Observed) {
+        observed.outages.extend(self.outage());
         let Some((name, queue)) = self.into_queue() else { return };
         if !observed.queues.contains_key(&name) {
             observed.unavailable.insert(name.clone());

@@ -11,7 +11,7 @@ use redrive_topology::external::has_other_senders;
 use redrive_topology::observed::{Observed, Totals};
 use redrive_topology::ownership::Inventory;
 use redrive_topology::plan::{BlockedBy, Plan, PlannedStep, Step};
-use redrive_topology::queue_troubles::{QueueTrouble, troubles};
+use redrive_topology::queue_troubles::{QueueTrouble, troubles_with_nodes};
 use redrive_topology::read_safety::ReadVhost;
 use redrive_topology::retired_queues::{self, RetiredQueue};
 use redrive_topology::validate::{Unsupported, check_broker, check_manageable};
@@ -180,7 +180,7 @@ fn pipeline_state(
 ) -> PipelineState {
     let seen = &vhost.activity.seen;
     let settled = diff.plan.steps.is_empty() && unsupported.is_empty();
-    let troubles = troubles(&diff.desired, &diff.plan.draining, seen);
+    let troubles = troubles_with_nodes(&diff.desired, &diff.plan.draining, seen, &vhost.observed.outages);
     let drift = blocked_drift(diff, pipeline.settled, &troubles, &vhost.changes);
     let troubles = troubles.into_iter().map(|QueueTrouble { blocked, .. }| blocked);
     let blocked = diff.plan.blocked.iter().cloned();

@@ -76,9 +76,10 @@ impl VhostWorker {
         }
         if let Some(names) = self.own_objects(requests, &broker.facts) {
             // These errors fall back to reading the whole vhost. That read determines whether the vhost was deleted,
-            // and lists queues that can't be read individually: 4.0 answers 500 for a classic queue whose node is down.
+            // and lists queues that can't be read individually, such as a classic queue whose node is down.
             match self.management.read_objects(&self.key.vhost, &names).await {
                 Err(BrokerError::VhostNotFound { .. } | BrokerError::ServerError { .. }) => {}
+                Err(error) if error.is_node_down() => {}
                 observed => return Ok(self.state(broker, observed?, Some(names), began)),
             }
         }

@@ -359,6 +359,7 @@ impl Driver {
         self.positions.on_connection_closed();
         self.requeues.clear();
         if let Some(session) = self.session.take() {
+            self.parts.engine.observe_unproven_acks(session.link.unproven_acks());
             self.parts.opening.close(session);
         }
     }
@@ -371,7 +372,14 @@ impl Driver {
     }
 
     fn send_events(&mut self, events: impl IntoIterator<Item = EngineEvent>) {
-        for command in self.parts.engine.step(events, self.parts.clock.now()) {
+        if let Some(session) = &self.session {
+            self.parts.engine.observe_unproven_acks(session.link.unproven_acks());
+        }
+        let commands = self.parts.engine.step(events, self.parts.clock.now());
+        if let leftovers @ 1.. = self.parts.engine.take_possible_leftovers() {
+            self.parts.tracked.iter().for_each(|part| part.returns.add_possible_leftovers(leftovers));
+        }
+        for command in commands {
             self.handle_command(command);
         }
     }

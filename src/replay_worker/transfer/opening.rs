@@ -127,7 +127,7 @@ impl SessionOpening {
         match error {
             BrokerError::InUse { .. } => self.waits_for_lock,
             BrokerError::NotFound { .. } => false,
-            error => error.is_transient() || error.is_node_down(),
+            error => error.is_transient(),
         }
     }
 

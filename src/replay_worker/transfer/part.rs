@@ -57,6 +57,11 @@ impl PartTracking {
         self.was_refused.load(Ordering::Relaxed)
     }
 
+    /// Its moved messages whose originals may still be in the queue, at most.
+    pub(in crate::replay_worker) fn possible_leftovers(&self) -> u64 {
+        self.returns.possible_leftovers().min(self.publishes())
+    }
+
     /// The publishes of this transfer, including unconfirmed and repeated ones.
     pub(in crate::replay_worker) fn publishes(&self) -> u64 {
         self.publishes.load(Ordering::Relaxed)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::engine::outcome::Counts;
@@ -30,6 +31,8 @@ pub(crate) struct ReturnTracker {
     /// Whether a return can be anywhere in the queue, so that each gap of a read may hide one.
     is_unordered: bool,
     moved: Arc<Mutex<MovedKeys>>,
+    /// The moved messages whose originals may still be in the replayed queue.
+    possible_leftovers: Arc<AtomicU64>,
     /// By the last read of each queue.
     causes: Arc<Mutex<BTreeMap<String, ReturnCauses>>>,
     words: BrokerWords,
@@ -50,6 +53,7 @@ impl ReturnTracker {
             replayed_log: None,
             is_unordered: false,
             moved: Arc::default(),
+            possible_leftovers: Arc::default(),
             causes: Arc::default(),
         }
     }
@@ -60,6 +64,14 @@ impl ReturnTracker {
 
     pub(super) fn moved(&self) -> MutexGuard<'_, MovedKeys> {
         self.moved.lock()
+    }
+
+    pub(super) fn add_possible_leftovers(&self, count: u64) {
+        self.possible_leftovers.fetch_add(count, Ordering::Relaxed);
+    }
+
+    pub(super) fn possible_leftovers(&self) -> u64 {
+        self.possible_leftovers.load(Ordering::Relaxed)
     }
 
     /// Why a read of the queue may have missed returns.
@@ -150,7 +162,11 @@ impl ReturnTracker {
         Ok(scan.visitor.iter().map(|counter| counter.observation(gap.clone())).collect())
     }
 
-    pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
+    pub(crate) fn counter(&self, fence: RunFence, mut earlier: EarlierMessages) -> ReturnCounter {
+        // A leftover equals a moved message, but has not failed again.
+        if earlier.were_read {
+            earlier.count = earlier.count.saturating_add(self.possible_leftovers());
+        }
         ReturnCounter::new(self.criteria.clone(), &self.moved(), fence, earlier)
     }
 }

@@ -15,3 +15,4 @@ mod recreation;
 mod replays;
 mod runbook;
 mod soak;
+mod stopped_nodes;

@@ -29,7 +29,7 @@ fn lonely(policy: &str) -> serde_json::Value {
 async fn until_it_waits_for_nodes(world: &World) {
     let pipeline = world.until_reason("orders", "Blocked").await;
     let text = message(&pipeline, "Ready");
-    assert!(text.contains("queue orders.queue.dlq") && text.contains("nodes"), "{text}");
+    assert!(text.contains("queue orders.queue.dlq") && text.contains(r#"start the node "trio3"#), "{text}");
     assert!(!text.contains("delete"), "{text}");
     assert!(!verdict(&pipeline, "Stalled").starts_with("True"), "{}", describe(&pipeline));
 }

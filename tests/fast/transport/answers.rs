@@ -260,6 +260,29 @@ async fn concurrent_reads_of_totals_share_lists_and_a_later_read_gets_a_new_one(
     assert_eq!(lists(), shared + 1);
 }
 
+/// What 4.3.6 answers for a classic queue whose node is down.
+#[tokio::test]
+async fn read_of_a_queue_on_a_stopped_node_names_that_node() {
+    let fake = Fake::rabbit(|_, path| match path {
+        "/api/queues/v/q" => Answer::json(500, ""),
+        "/api/queues/v" => {
+            Answer::json(200, r#"[{"name":"q","type":"classic","state":"down","node":"rabbit@c"}]"#)
+        }
+        _ => Answer::json(200, "[]"),
+    });
+    let client = client(fake.address);
+    let names = ObjectNames { queues: ["q".to_owned()].into(), ..ObjectNames::default() };
+    for error in
+        [client.depth("v", "q").await.unwrap_err(), client.read_objects("v", &names).await.unwrap_err()]
+    {
+        assert_eq!(
+            error.to_string(),
+            r#"can't use the queue "q": its node "rabbit@c" is down: start that node"#
+        );
+        assert!(error.is_transient());
+    }
+}
+
 #[tokio::test]
 async fn disabled_basic_auth_is_not_reported_as_a_wrong_password() {
     let body = r#"{"error":"not_authorised","reason":"HTTP access denied: basic auth disabled"}"#;

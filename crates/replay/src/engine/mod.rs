@@ -10,7 +10,7 @@
 //! - A message is acknowledged only after its confirm and its audit record. If the target reports that it would
 //!   drop the message by age, a consumer must also have finished it.
 //! - At most `window` messages are published and not settled. A crash duplicates at most these, and
-//!   `duplicates_possible` counts them.
+//!   `duplicates_possible` counts them. It also counts the [`leftovers`] of a queue that has lost acknowledgements.
 //! - Unacknowledged messages are requeued in their order, channel by channel, after the consumer is cancelled.
 //! - A crash leaves at most the allowance of the last checkpoint uncounted: a batch, or two seconds of the rate. The
 //!   next worker may read that many messages beyond the fence, and `beyond_fence` is an upper bound for those it moves.
@@ -24,6 +24,7 @@ mod guard;
 mod kept_originals;
 mod leased;
 mod ledger;
+mod leftovers;
 mod options;
 mod outbox;
 pub mod outcome;
@@ -50,6 +51,7 @@ use self::checkpoints::Checkpoints;
 use self::event::millis;
 use self::flow::Flow;
 use self::guard::{CountVerdict, GuardDemand, GuardStateMachine};
+use self::leftovers::Leftovers;
 use self::outbox::Outbox;
 use self::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
 use self::pass::{ConsumerState, Pass};
@@ -75,6 +77,7 @@ pub struct Engine {
     progress: RunProgress,
     pass: Pass,
     flow: Flow,
+    leftovers: Leftovers,
     checkpoints: Checkpoints,
     checks: QueueChecks,
     options: EngineOptions,
@@ -128,6 +131,7 @@ impl Engine {
             progress,
             pass: Pass::default(),
             flow: Flow::default(),
+            leftovers: Leftovers::default(),
             checkpoints: Checkpoints::default(),
             checks: QueueChecks::default(),
             options,
@@ -171,6 +175,7 @@ impl Engine {
             tried: 0,
             held,
             at_least: if self.flags.has_lock { expected } else { 0 },
+            keeps_originals: self.flow.kept.expiry.is_some() && self.flow.unsettled > 0,
         }
     }
 
@@ -340,6 +345,7 @@ impl Engine {
         if self.phase != EnginePhase::Opening {
             return;
         }
+        self.progress.counts.duplicates_possible += self.leftovers.settle(Some(ready));
         if self.progress.fence.is_none() {
             let start = RunFence { count: ready, time: millis(now) };
             let planned = self.planned.unwrap_or(start);
@@ -480,6 +486,7 @@ impl Engine {
             Some("the connection to the broker was lost: connecting again".to_owned());
         self.progress.counts.duplicates_possible += self.flow.unsettled;
         let unflushed = self.flow.reset();
+        self.leftovers.on_connection_lost(self.depth_state(now).expected + unflushed.total());
         self.progress.counts.beyond_fence += self.progress.estimate.take_newer(unflushed.may_be_newer);
         self.pass.on_connection_lost(unflushed.total(), &mut self.progress);
         self.checkpoints.revoke();
@@ -746,7 +753,11 @@ impl Engine {
         }
         let EnginePhase::Settling(next, until) = self.phase.clone() else { return };
         if self.pass.consumer.state == ConsumerState::Cancelled && self.flow.is_settled() {
-            let requeues = self.pass.ledger.requeue_commands();
+            let mut requeues = self.pass.ledger.requeue_commands();
+            if requeues.is_empty() && self.leftovers.unproven > 0 {
+                // The session proves its acknowledgements when it closes a channel.
+                requeues.push(EngineCommand::Requeue { channel: 0, messages: 0 });
+            }
             if requeues.is_empty() {
                 return self.end_pass(next, now);
             }
@@ -774,6 +785,7 @@ impl Engine {
 
     /// Ends this worker's part, after a last checkpoint.
     fn end(&mut self, next: AfterPass) {
+        self.progress.counts.duplicates_possible += self.leftovers.settle(None);
         let end = match next {
             AfterPass::HandOver => RunEnd::Interrupted,
             AfterPass::End(outcome) => RunEnd::Finished(outcome),

@@ -45,6 +45,8 @@ pub(super) struct DeadLetterPath {
     pub(super) delay_queues: BTreeSet<String>,
     /// The queues that keep a message, and that the run does not watch.
     pub(super) unwatched: BTreeSet<String>,
+    /// The queues that lose a message if they are down.
+    pub(super) unconfirmed: BTreeSet<String>,
 }
 
 impl DeadLetterPath {
@@ -56,6 +58,7 @@ impl DeadLetterPath {
     fn add(&mut self, other: Self) {
         self.end = std::mem::take(&mut self.end).max(other.end);
         self.unwatched.extend(other.unwatched);
+        self.unconfirmed.extend(other.unconfirmed);
         self.limited.extend(other.limited);
         self.delay_queues.extend(other.delay_queues);
     }
@@ -212,6 +215,9 @@ impl<'a> DeadLetterFollower<'a> {
             return DeadLetterPath::ending(self.cycle(name));
         }
         let mut path = self.follow_from(&queue, hop);
+        if !hop.is_at_least_once {
+            path.unconfirmed.insert(name.to_owned());
+        }
         if let Some(limits) = queue.limits().filter(|_| Self::drops_when_full(&queue, hop)) {
             self.examined.insert(name.to_owned());
             path.limited.insert(name.to_owned(), limits);

@@ -8,10 +8,12 @@ mod builder;
 mod dead_letters;
 mod departures;
 mod duplicates;
+mod earlier_ttl;
 mod expiry;
 mod job_time;
 mod missing_route;
 mod monitor;
+mod outages;
 mod outgoing;
 mod pace;
 pub mod planned;
@@ -30,6 +32,7 @@ use std::time::Duration;
 pub use self::builder::ExitBuilder;
 pub use self::expiry::TargetExpiry;
 pub use self::monitor::{TargetMonitor, TargetPermit, UnverifiedExits};
+pub use self::outages::RouteOutages;
 pub use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::pace::without_reserve;
 pub use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time};
@@ -193,6 +196,8 @@ pub struct RunDepth {
     pub held: u64,
     /// A lower bound for the depth of the replayed queue.
     pub at_least: u64,
+    /// Whether copies that can expire are unsettled.
+    pub keeps_originals: bool,
 }
 
 /// The result of [`list_exits`].
@@ -209,6 +214,11 @@ pub struct TargetExits {
     pub examined: BTreeSet<String>,
     /// The replay exchange, if an alternate exchange would get its messages as soon as the work queue is deleted.
     pub diverting_exchange: Option<String>,
+    /// The queues on the failure route to which the broker sends a dead letter only once.
+    pub unconfirmed_receivers: BTreeSet<String>,
+    pub outages: RouteOutages,
+    /// Whether a refused publish has certainly reached no queue: it goes to only one, which refuses messages when full.
+    pub refuses_without_delivery: bool,
 }
 
 impl TargetExits {
@@ -263,6 +273,13 @@ pub fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMess
     limit_queue.chain(&query.originals_queue).for_each(|name| add(name, TargetUse::Storage, false));
     let delays = listed.delay_queues.iter().filter_map(|name| vhost.queue(name)?.message_ttl());
     listed.delay = delays.fold(Duration::ZERO, Duration::saturating_add);
+    listed.outages = RouteOutages::find(vhost, query, &reached, &listed);
+    let refuses = |name: &String| {
+        vhost.queue(name).and_then(|queue| queue.limits()).is_some_and(|limits| !limits.drops_head)
+    };
+    listed.refuses_without_delivery = !reached.has_fan_out
+        && listed.outages.hold.is_none()
+        && reached.receivers.iter().chain(&query.limit_queue).any(refuses);
     listed.targets = reached.receivers.into_iter().filter(|name| vhost.queue(name).is_some()).collect();
     if let Some(exit) = duplicates::duplicate_exit(vhost, query, &listed) {
         listed.examined.insert(exit.queue.clone());

@@ -6,6 +6,7 @@ use std::time::Duration;
 use redrive_topology::statistics::{MAX_STATISTICS_DELAY, STATISTICS_DELAY};
 
 use super::departures::SeenDepartures;
+use super::earlier_ttl::EarlierTtls;
 use super::expiry::{DeliveryCounters, TargetExpiry};
 use super::job_time::{JobTimes, LateCount};
 use super::outgoing::OutgoingMessages;
@@ -13,11 +14,17 @@ use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_ti
 use super::planned::ROUTE_CHANGED_CHECK;
 use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
-use super::{ExitEffect, ExitQuery, RunDepth, TargetExit, TargetExits, list_exits};
+use super::{ExitEffect, ExitQuery, RunDepth, TargetExit, TargetExits, TargetUse, list_exits};
 use crate::message::Outgoing;
 
 /// The maximum number of exits that a result names.
 const MAX_UNVERIFIED: usize = 4;
+
+/// If reads have failed for this long, a node may have stopped and started again unnoticed.
+const MAX_UNREAD_TIME: Duration = Duration::from_secs(10);
+
+const UNREAD_ROUTE: &str =
+    "the failure route could not be read for a while, so failures may have been dropped";
 
 /// What the target permits now. The strings name the cause and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,6 +98,7 @@ pub struct TargetMonitor {
     stalls: BTreeMap<String, StallDetector>,
     jobs: BTreeMap<String, JobTimes>,
     counters: BTreeMap<String, DeliveryCounters>,
+    earlier_ttls: EarlierTtls,
     unverified: UnverifiedExits,
 }
 
@@ -110,6 +118,7 @@ impl TargetMonitor {
             stalls: BTreeMap::new(),
             jobs: BTreeMap::new(),
             counters: BTreeMap::new(),
+            earlier_ttls: EarlierTtls::default(),
             unverified: UnverifiedExits::default(),
         }
     }
@@ -178,12 +187,14 @@ impl TargetMonitor {
         }
         self.vhost = vhost;
         self.read_at = now;
-        let before = std::mem::take(&mut self.exits.targets);
-        self.list_again();
+        let before = std::mem::take(&mut self.exits);
+        self.exits = self.exits_in(&self.vhost);
+        self.earlier_ttls.record_change(&before, &self.exits);
+        self.finish_listing();
         if !self.has_moved {
             return;
         }
-        for deleted in before.iter().filter(|name| self.vhost.queue(name).is_none()) {
+        for deleted in before.targets.iter().filter(|name| self.vhost.queue(name).is_none()) {
             self.unverified.add(format!("{deleted:?} was deleted during the replay"));
         }
         // Other publishers have used the room that the pace has left.
@@ -197,10 +208,31 @@ impl TargetMonitor {
 
     fn list_again(&mut self) {
         self.exits = self.exits_in(&self.vhost);
+        self.finish_listing();
+    }
+
+    fn finish_listing(&mut self) {
+        self.earlier_ttls.apply(&mut self.exits, &self.vhost, &self.query, &self.messages);
         self.is_outdated = false;
     }
 
+    pub fn has_moved(&self) -> bool {
+        self.has_moved
+    }
+
+    pub fn on_read_failed(&mut self, now: Duration) {
+        if self.has_moved
+            && self.query.target_use == TargetUse::Consumption
+            && now >= self.read_at + MAX_UNREAD_TIME
+        {
+            self.unverified.add(UNREAD_ROUTE.to_owned());
+        }
+    }
+
     fn record_exits(&mut self) {
+        if let Some(loss) = &self.exits.outages.loss {
+            self.unverified.dropped.get_or_insert_with(|| loss.clone());
+        }
         for exit in &self.exits.exits {
             match &exit.effect {
                 ExitEffect::Keeps
@@ -232,6 +264,9 @@ impl TargetMonitor {
 
     /// `depths` has the [counted queues](TargetExits::counted_queues), counted after `run` was taken.
     pub fn permit(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) -> TargetPermit {
+        if self.earlier_ttls.forget_if_settled(run.keeps_originals) {
+            self.list_again();
+        }
         let recently_moved = self.record_moves(run.moved, now);
         for (queue, depth) in depths {
             let handled = self.vhost.statistics.get(queue).and_then(|statistics| statistics.handled);
@@ -239,6 +274,9 @@ impl TargetMonitor {
         }
         if let Some(exit) = self.exits.dropping() {
             return TargetPermit::Unsafe(exit.refusal());
+        }
+        if let Some(why) = &self.exits.outages.hold {
+            return TargetPermit::Unsafe(why.clone());
         }
         self.record_jobs(depths, run, now);
         let measured = PaceMeasurements {
@@ -252,7 +290,7 @@ impl TargetMonitor {
             min_replayed_depth: run.at_least,
         };
         let mut allowance = u64::MAX;
-        let mut hold = None;
+        let mut hold = self.earlier_ttls.describe_wait().map(TargetPermit::Wait);
         for (exit, rule) in self.exits.rules() {
             let allowed = rule.allowance(&measured);
             if let PaceRule::Expiring { queue, ttl } = rule

@@ -258,6 +258,7 @@ impl QueueExits<'_> {
         let mut follower = DeadLetterFollower::new(self.vhost, self.query, reason);
         let path = follower.follow_all(&self.queue, self.messages)?;
         self.listed.examined.extend(follower.examined);
+        self.listed.unconfirmed_receivers.extend(path.unconfirmed.iter().cloned());
         if self.query.has_own_retries {
             self.listed.delay_queues.extend(path.delay_queues.iter().cloned());
         }

@@ -23,6 +23,8 @@ pub(super) struct ReachedQueues {
     pub(super) receivers: BTreeSet<String>,
     /// The queues that get a copy of a message which also reaches the work queue.
     pub(super) copies: BTreeSet<String>,
+    /// Whether one publish may reach several queues.
+    pub(super) has_fan_out: bool,
 }
 
 /// The queues that the messages reach. Adds an exit to `listed` if an exchange may route them elsewhere.
@@ -54,6 +56,7 @@ pub(super) fn reached_queues(
         let mut tracer = RouteTracer::new(&vhost.observed, &vhost.policies, Some(key));
         let route = tracer.trace(exchange);
         let queues = route.queues();
+        reached.has_fan_out |= queues.len() > 1;
         if let Some(alternate) = tracer.alternate.filter(|_| !queues.is_empty()) {
             if let Some(replayed) = query.replayed_queue.as_ref().filter(|queue| route.always_reaches(queue))
             {

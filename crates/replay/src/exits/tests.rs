@@ -1,5 +1,6 @@
 mod kept_originals;
 mod long_jobs;
+mod outages;
 mod route_changes;
 
 use std::time::Duration;

@@ -10,11 +10,12 @@ use futures::FutureExt;
 use futures::future::try_join_all;
 use lapin::Channel;
 use lapin::options::BasicAckOptions;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use super::recent_acks::RecentAcks;
+use super::unproven_acks::UnprovenAcks;
 
 /// The channels of one session. Only the last one can have a consumer. Cloning shares them.
 #[derive(Clone, Default)]
@@ -22,11 +23,15 @@ pub(super) struct Channels {
     open: Arc<Mutex<Vec<OpenChannel>>>,
     /// The cancellations that are requested, and that the broker has not confirmed.
     cancelling: watch::Sender<u32>,
+    unproven_acks: Arc<Mutex<UnprovenAcks>>,
 }
 
 struct OpenChannel {
     channel: Channel,
-    has_uncommitted_acks: bool,
+    /// The acknowledged messages since the last commit, at most.
+    uncommitted: u64,
+    /// All deliveries up to this one are acknowledged.
+    acked_prefix: u64,
     has_consumer: bool,
     recent_acks: RecentAcks,
 }
@@ -45,7 +50,8 @@ impl Channels {
     pub(super) fn push(&self, channel: Channel) {
         self.open.lock().push(OpenChannel {
             channel,
-            has_uncommitted_acks: false,
+            uncommitted: 0,
+            acked_prefix: 0,
             has_consumer: true,
             recent_acks: RecentAcks::default(),
         });
@@ -73,22 +79,34 @@ impl Channels {
     /// Queues an acknowledgement, which takes effect with [`Self::commit`].
     pub(super) fn ack(&self, number: u16, delivery: u64, multiple: bool) {
         if let Some(open) = self.open.lock().get_mut(usize::from(number)) {
-            open.has_uncommitted_acks = true;
+            open.uncommitted += match multiple {
+                true => delivery.saturating_sub(std::mem::replace(&mut open.acked_prefix, delivery)),
+                false => 1,
+            };
             let _ = open.channel.basic_ack(delivery, BasicAckOptions { multiple }).now_or_never();
         }
     }
 
-    /// Returns when the broker has handled all earlier acknowledgements.
+    /// Returns when the broker has passed all earlier acknowledgements to the queue.
     pub(super) async fn commit(&self) -> lapin::Result<()> {
         // The sender outlives the wait.
         let _ = self.cancelling.subscribe().wait_for(|count| *count == 0).await;
         let mut uncommitted = Vec::new();
-        for open in self.open.lock().iter_mut().filter(|open| open.has_uncommitted_acks) {
-            open.has_uncommitted_acks = false;
+        let mut messages = 0;
+        for open in self.open.lock().iter_mut().filter(|open| open.uncommitted > 0) {
+            messages += std::mem::take(&mut open.uncommitted);
             open.recent_acks.record(Instant::now());
             uncommitted.push(open.channel.clone());
         }
-        try_join_all(Vec::from_iter(uncommitted.iter().map(Channel::tx_commit))).await.map(drop)
+        try_join_all(Vec::from_iter(uncommitted.iter().map(Channel::tx_commit))).await?;
+        if messages > 0 {
+            self.unproven_acks().on_commit(messages, Instant::now());
+        }
+        Ok(())
+    }
+
+    pub(super) fn unproven_acks(&self) -> MutexGuard<'_, UnprovenAcks> {
+        self.unproven_acks.lock()
     }
 
     /// Call it before a channel or its connection closes.

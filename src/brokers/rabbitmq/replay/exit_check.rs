@@ -17,6 +17,7 @@ pub(super) struct ExitCheck {
 
 impl ExitCheck {
     pub(super) fn new(watch: TargetWatch) -> Self {
+        watch.read_between_checks();
         Self { watch, self_binding: OnceCell::new() }
     }
 

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::replayed_queue::ReplayedQueue;
 use crate::brokers::interface::{BrokerError, LockPolicy, OpenOptions};
 use crate::brokers::rabbitmq::http::REQUEST_TIMEOUT;
-use crate::brokers::rabbitmq::{Endpoint, amqp};
+use crate::brokers::rabbitmq::{Endpoint, Management, amqp};
 
 /// The reply code if the queue is exclusive to another connection.
 const RESOURCE_LOCKED: u16 = 405;
@@ -63,6 +63,7 @@ pub async fn acquire(
 pub(super) async fn acquire_within(
     connection: &Connection,
     from: &ReplayedQueue,
+    management: &Management,
     wait: Duration,
 ) -> Result<(), BrokerError> {
     let began = Instant::now();
@@ -72,18 +73,33 @@ pub(super) async fn acquire_within(
                 tracing::debug!(queue = from.queue, "waiting for the lock of another reader");
                 sleep(RETRY_INTERVAL).await;
             }
+            Err(error @ BrokerError::InUse { .. }) => {
+                return Err(explain_stale_lock(from, management).await.unwrap_or(error));
+            }
             result => return result,
         }
     }
+}
+
+/// The broker keeps the lock of a reader whose node has stopped, and may keep that reader's messages too.
+async fn explain_stale_lock(from: &ReplayedQueue, management: &Management) -> Option<BrokerError> {
+    let outage = management.outages(&from.vhost).await.remove(&name(&from.queue))?;
+    let reason = format!(
+        "a reader has left its lock on the {}, which is down: start that node, or remove it with rabbitmqctl \
+         forget_cluster_node",
+        outage.name_nodes()
+    );
+    Some(BrokerError::node_down(format!("read the queue {:?}", from.queue), reason))
 }
 
 /// As [`acquire_within`]. Returns false if the user may not take the lock, and the policy permits that.
 pub(super) async fn acquire_by_policy(
     connection: &Connection,
     from: &ReplayedQueue,
+    management: &Management,
     options: OpenOptions<'_>,
 ) -> Result<bool, BrokerError> {
-    match acquire_within(connection, from, options.lock_wait).await {
+    match acquire_within(connection, from, management, options.lock_wait).await {
         Err(error @ BrokerError::Forbidden { .. }) if options.lock_policy == LockPolicy::IfPermitted => {
             tracing::info!(%error, "continuing without the lock");
             Ok(false)

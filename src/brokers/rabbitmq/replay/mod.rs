@@ -8,6 +8,7 @@ mod confirms;
 mod exit_check;
 pub mod lock;
 mod other_clients;
+mod pass_end;
 mod plan_check;
 pub mod preflight;
 mod publisher;
@@ -24,6 +25,7 @@ mod size_limit;
 mod surroundings;
 mod target_watch;
 mod transfer;
+mod unproven_acks;
 mod vhost_routes;
 mod writer_lock;
 

@@ -17,6 +17,7 @@ use redrive_topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
 use super::preflight::{PreflightReader, TouchedObjects};
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings, ScanError};
+use crate::brokers::rabbitmq::outages;
 
 pub(super) struct ObjectCheck<'a> {
     reader: PreflightReader<'a>,
@@ -45,7 +46,7 @@ impl<'a> ObjectCheck<'a> {
         let mut objects = reader.facts(broker, touched).await?;
         objects.from_queue.iter_mut().for_each(|queue| queue.correct_unknown_type(read_facts));
         if let Some(queue) = objects.unavailable_queue() {
-            return Err(ScanError::Unavailable { queue: queue.to_owned() });
+            return Err(outages::unavailable(queue, &reader.management.outages(reader.vhost).await));
         }
         let routing_key_problem = match (&settings.replay_exchange, &settings.target) {
             (Some(exchange), ReplayTarget::Queue(queue)) if !assumes_exchange => reader
@@ -104,6 +105,9 @@ impl<'a> ObjectCheck<'a> {
     async fn exit_findings(&self, messages: &OutgoingMessages) -> Result<Vec<PreflightFinding>, BrokerError> {
         let Some(watch) = self.watch_target(messages.clone()).await? else { return Ok(Vec::new()) };
         let exits = watch.current();
+        if let Some(why) = exits.outages.hold {
+            return Err(BrokerError::node_down("replay now".to_owned(), why));
+        }
         let depths = self.reader.depths(exits.counted_queues()).await?;
         let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
         // The queue for the originals has a check of its own, which covers more than its exits.

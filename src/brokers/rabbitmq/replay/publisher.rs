@@ -20,6 +20,7 @@ use super::confirms::{Confirms, PendingPublishes, PublishResult};
 use super::reader::BATCH_DELAY;
 use super::replay_exchange::ReplayExchange;
 use super::size_limit::MessageSizeLimit;
+use super::target_watch::TargetWatch;
 use crate::brokers::interface::{PendingPublish, Published, SessionOutput, SessionSignal};
 use crate::brokers::rabbitmq::{amqp, convert};
 
@@ -40,6 +41,7 @@ pub(super) struct Publisher {
     last: u64,
     size_limit: MessageSizeLimit,
     replay_exchange: Option<ReplayExchange>,
+    target: Option<TargetWatch>,
 }
 
 /// An unconfirmed publish.
@@ -55,6 +57,7 @@ impl Publisher {
         connection: &Connection,
         size_limit: MessageSizeLimit,
         replay_exchange: Option<ReplayExchange>,
+        target: Option<TargetWatch>,
     ) -> lapin::Result<Self> {
         let channel = amqp::open_channel(connection).await?;
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
@@ -66,6 +69,7 @@ impl Publisher {
             last: 0,
             size_limit,
             replay_exchange,
+            target,
         })
     }
 
@@ -125,7 +129,7 @@ impl Publisher {
             }
             let mut settled = self.keep_originals(&mut batch).await?;
             self.publish(&mut batch);
-            settled.extend(self.handle_confirms()?);
+            settled.extend(self.handle_confirms().await?);
             if !settled.is_empty() && output.signal(SessionSignal::Published(settled)).await.is_err() {
                 return Ok(());
             }
@@ -150,7 +154,7 @@ impl Publisher {
         // A confirm can carry the return of any message in flight (see `confirms`), so only originals may be in flight.
         while !self.confirms.is_empty() {
             self.confirms.wait_for_confirm().await;
-            settled.extend(self.handle_confirms()?);
+            settled.extend(self.handle_confirms().await?);
         }
         let publishes = originals.iter().map(|one| publish(self.channel.clone(), one.clone(), None));
         let confirms =
@@ -168,9 +172,14 @@ impl Publisher {
         Ok(settled)
     }
 
-    fn handle_confirms(&mut self) -> lapin::Result<Vec<Published>> {
+    async fn handle_confirms(&mut self) -> lapin::Result<Vec<Published>> {
         let came = self.confirms.take()?;
         let results = if came.is_empty() { Vec::new() } else { self.results.handle_confirms(came) };
+        let has_refusal = results.iter().any(|(_, result)| matches!(result, PublishResult::Refused));
+        let is_in_doubt = match &self.target {
+            Some(target) if has_refusal => target.may_deliver_refused().await,
+            _ => false,
+        };
         let settled = results.into_iter().filter_map(|(number, result)| {
             let Sent { tag, outgoing, keeps_key } = self.publishes.remove(&number)?;
             Some(match (result, &self.replay_exchange) {
@@ -183,6 +192,9 @@ impl Publisher {
                 (PublishResult::Unroutable, _) if outgoing.is_original => Published::Refused(tag, outgoing),
                 (PublishResult::Confirmed, _) => Published::Confirmed(tag),
                 (PublishResult::Unroutable, _) => Published::Unroutable(tag),
+                (PublishResult::Refused, _) if is_in_doubt && !outgoing.is_original => {
+                    Published::InDoubt(tag, outgoing)
+                }
                 (PublishResult::Refused, _) => Published::Refused(tag, outgoing),
             })
         });

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lapin::Channel;
-use lapin::options::BasicGetOptions;
+use lapin::options::{BasicCancelOptions, BasicGetOptions, BasicQosOptions};
+use lapin::types::FieldTable;
 use redrive_replay::exits::QueueDepth;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
@@ -13,14 +14,14 @@ use tokio::time::{Instant, sleep};
 use super::channels::Channels;
 use super::lock;
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::{BrokerError, CountedQueue, Requeue};
+use crate::brokers::interface::{BrokerError, CountedQueue};
 use crate::brokers::rabbitmq::amqp::PassiveDeclaration;
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
 
 /// How long the broker may take to requeue the unacknowledged messages of a lost connection.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval between two counts while waiting for requeued messages.
-const COUNT_INTERVAL: Duration = Duration::from_millis(10);
+pub(super) const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The number of ready messages, counted under the lock; 0 if the queue was deleted. Waits some seconds for the count
 /// to reach `expected`.
@@ -34,7 +35,9 @@ pub(in crate::brokers::rabbitmq) async fn count_remaining(
         Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
     lock::acquire(&connection, endpoint, vhost, queue).await?;
     let counted =
-        QueueCounter::new(connection.clone(), from.clone(), management.clone()).proven(expected).await;
+        QueueCounter::new(connection.clone(), from.clone(), management.clone(), Channels::default())
+            .proven(expected)
+            .await;
     lock::unlock(&connection, queue).await;
     match counted {
         Err(BrokerError::NotFound { .. }) => Ok(0),
@@ -50,6 +53,8 @@ pub(super) struct QueueCounter {
     /// Counts the queues whose passive declaration the broker has refused.
     management: Management,
     forbidden: Mutex<BTreeSet<String>>,
+    /// Each count of the replayed queue is evidence about their acknowledgements.
+    channels: Channels,
 }
 
 impl QueueCounter {
@@ -57,8 +62,16 @@ impl QueueCounter {
         connection: Arc<ReadingConnection>,
         from: ReplayedQueue,
         management: Management,
+        channels: Channels,
     ) -> Self {
-        Self { connection, channel: Default::default(), from, management, forbidden: Default::default() }
+        Self {
+            connection,
+            channel: Default::default(),
+            from,
+            management,
+            forbidden: Default::default(),
+            channels,
+        }
     }
 
     /// Ready messages in the replayed queue, once there are at least `expected`, or after ten seconds: the broker may
@@ -66,14 +79,14 @@ impl QueueCounter {
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] if the queue does not exist, and connection errors.
-    async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
+    pub(super) async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
         self.settled_within(expected, REQUEUE_TIMEOUT).await
     }
 
     pub(super) async fn settled_within(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError> {
         let until = Instant::now() + wait;
         loop {
-            let ready = self.ready().await?;
+            let ready = self.count_replayed().await?.ready.into();
             if ready >= expected {
                 return Ok(ready);
             }
@@ -102,22 +115,29 @@ impl QueueCounter {
         self.from.call(&format!("read the queue {:?}", self.from.queue), read).await
     }
 
-    /// Requeues the messages channel by channel. To keep their order, a channel is closed only once the messages of the
-    /// previous one are ready.
+    /// The counts of the replayed queue; `None` if it has no leader.
     ///
-    /// # Errors
-    /// As [`Self::settled`].
-    pub(super) async fn requeue(&self, channels: &Channels, held: Vec<Requeue>) -> Result<(), BrokerError> {
-        if held.is_empty() {
-            return Ok(());
+    /// An empty and unused queue has the same counts as one without a leader. A consumer of this session tells them
+    /// apart. Any message that it gets in that moment is requeued.
+    pub(super) async fn count_with_leader(&self) -> Result<Option<PassiveDeclaration>, BrokerError> {
+        let counted = self.count_replayed().await?;
+        if has_answered(counted) {
+            return Ok(Some(counted));
         }
-        channels.wait_for_buffered_acks().await;
-        let mut ready = self.ready().await?;
-        for Requeue { channel, messages } in held {
-            self.from.call("requeue messages", channels.close(channel)).await?;
-            ready = self.settled(ready + messages).await?;
-        }
-        Ok(())
+        let count = async {
+            let name = convert::short(self.from.queue.clone()).map_err(amqp::too_long)?;
+            let channel = amqp::open_channel(&self.connection).await?;
+            channel.basic_qos(1, BasicQosOptions::default()).await?;
+            let consumer =
+                self.connection.consume(&channel, name.clone(), "".into(), FieldTable::default()).await?;
+            let counted = amqp::count(&channel, name).await?;
+            if let Some(tag) = consumer.tag() {
+                channel.basic_cancel(tag, BasicCancelOptions::default()).await?;
+            }
+            channel.close(200, "OK".into()).await?;
+            Ok(counted.consumers.checked_sub(1).map(|consumers| PassiveDeclaration { consumers, ..counted }))
+        };
+        self.from.call(&format!("count the queue {:?}", self.from.queue), count).await
     }
 
     /// Counts a queue on which the user may have no permission.
@@ -125,9 +145,7 @@ impl QueueCounter {
         let is_forbidden = self.forbidden.lock().await.contains(queue);
         if !is_forbidden {
             match self.count(queue).await {
-                Ok(Some((ready, consumers))) => {
-                    return Ok(CountedQueue::Counted(QueueDepth { ready, consumers, is_delayed: false }));
-                }
+                Ok(Some(counted)) => return Ok(to_counted_queue(counted, false)),
                 Ok(None) => return Ok(CountedQueue::Missing),
                 Err(error @ BrokerError::Forbidden { .. }) => {
                     tracing::info!(%error, queue, "counting the queue through the management API");
@@ -138,26 +156,22 @@ impl QueueCounter {
             }
         }
         let listed = self.management.listed_counts(&self.from.vhost, queue).await?;
-        Ok(listed.map_or(CountedQueue::Unknown, |PassiveDeclaration { ready, consumers }| {
-            CountedQueue::Counted(QueueDepth {
-                ready: ready.into(),
-                consumers: consumers.into(),
-                is_delayed: true,
-            })
-        }))
+        Ok(listed.map_or(CountedQueue::Unknown, |counted| to_counted_queue(counted, true)))
     }
 
-    async fn ready(&self) -> Result<u64, BrokerError> {
+    async fn count_replayed(&self) -> Result<PassiveDeclaration, BrokerError> {
         let queue = &self.from.queue;
         let found = self.count(queue).await?;
         let missing = || BrokerError::NotFound {
             action: format!("count the queue {queue:?}"),
             reason: format!("there is no queue {queue:?} in vhost {:?}", self.from.vhost),
         };
-        found.map(|(ready, _)| ready).ok_or_else(missing)
+        let counted = found.ok_or_else(missing)?;
+        self.channels.unproven_acks().on_count(has_answered(counted), Instant::now());
+        Ok(counted)
     }
 
-    async fn count(&self, queue: &str) -> Result<Option<(u64, u64)>, BrokerError> {
+    async fn count(&self, queue: &str) -> Result<Option<PassiveDeclaration>, BrokerError> {
         let Ok(name) = convert::short(queue.to_owned()) else { return Ok(None) };
         let mut kept = self.channel.lock().await;
         let verb = format!("count the queue {queue:?}");
@@ -167,9 +181,9 @@ impl QueueCounter {
                 None => amqp::open_channel(&self.connection).await?,
             };
             match amqp::count(&channel, name).await {
-                Ok(PassiveDeclaration { ready, consumers }) => {
+                Ok(counted) => {
                     *kept = Some(channel);
-                    Ok(Some((ready.into(), consumers.into())))
+                    Ok(Some(counted))
                 }
                 Err(error) if amqp::is_missing_queue(&error) => Ok(None),
                 Err(error) => Err(error),
@@ -177,4 +191,16 @@ impl QueueCounter {
         });
         counted.await
     }
+}
+
+/// A quorum queue without a leader reports neither messages nor consumers.
+fn has_answered(counted: PassiveDeclaration) -> bool {
+    counted.ready > 0 || counted.consumers > 0
+}
+
+fn to_counted_queue(
+    PassiveDeclaration { ready, consumers }: PassiveDeclaration,
+    is_delayed: bool,
+) -> CountedQueue {
+    CountedQueue::Counted(QueueDepth { ready: ready.into(), consumers: consumers.into(), is_delayed })
 }

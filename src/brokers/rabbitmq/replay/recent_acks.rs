@@ -13,7 +13,7 @@ use tokio::time::Instant;
 const COMMAND_LIMIT: usize = 32;
 
 /// How long a busy quorum queue may take to apply a command.
-const APPLY_TIME: Duration = Duration::from_secs(1);
+pub(super) const APPLY_TIME: Duration = Duration::from_secs(1);
 
 /// The times of a channel's last commits, the newest first.
 #[derive(Default)]

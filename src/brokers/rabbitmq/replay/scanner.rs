@@ -3,6 +3,7 @@
 //! A scanner takes the lock, and refuses a queue that reading could damage. A read that is cancelled leaves the queue in
 //! its order.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use redrive_replay::message::Message;
 use redrive_replay::plan::facts::{QueueFacts, QueueKind};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_topology::observed::BrokerFacts;
+use redrive_topology::outage::QueueOutage;
 use redrive_topology::read_safety::{ReadFacts, ReaderOptions, UNREACHABLE_DELIVERY_LIMIT};
 use tokio_util::sync::CancellationToken;
 
@@ -28,7 +30,7 @@ use crate::brokers::interface::{
     BrokerError, DeadLetterQueue, OpenOptions, PlanCheck, QueueState, QueueSurroundings, ReadResult,
     ScanError, ScanSink,
 };
-use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, stream};
+use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, outages, stream};
 
 /// The consumer timeout that a scan requests, if the broker supports that.
 pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
@@ -45,6 +47,7 @@ pub struct Scanner {
     /// False if the user may not take the lock, and may read without it.
     pub has_lock: bool,
     read_facts: ReadFacts,
+    outages: BTreeMap<String, QueueOutage>,
     reader: ReaderOptions,
     delivery_count: HighestDeliveryCount,
 }
@@ -70,7 +73,7 @@ impl Scanner {
         overview: Overview,
         options: OpenOptions<'_>,
     ) -> Result<Self, BrokerError> {
-        let has_lock = lock::acquire_by_policy(&connection, from, options).await?;
+        let has_lock = lock::acquire_by_policy(&connection, from, management, options).await?;
         let found = management.read_facts(&overview, from, &connection, false).await?;
         let (mut read_facts, observed) = found.unwrap_or_default();
         read_facts.delivery_count = options.delivery_count;
@@ -88,6 +91,7 @@ impl Scanner {
             management: management.clone(),
             broker: overview.facts,
             queue,
+            outages: observed.outages,
             has_lock,
             read_facts,
             reader: options.reader,
@@ -126,7 +130,7 @@ impl Scanner {
         let queue = &self.from.queue;
         let facts = self.queue.as_ref().ok_or_else(|| ScanError::Missing { queue: queue.clone() })?;
         if !facts.available {
-            return Err(ScanError::Unavailable { queue: queue.clone() });
+            return Err(outages::unavailable(queue, &self.outages));
         }
         self.check_safety()?;
         Ok(facts.kind)

@@ -16,6 +16,7 @@ use tracing::Instrument;
 
 use super::channels::Channels;
 use super::lock;
+use super::pass_end::PassEnd;
 use super::publisher::Publisher;
 use super::queue_counter::QueueCounter;
 use super::queue_read::requeue_order;
@@ -25,6 +26,7 @@ use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
 use super::scanner::Scanner;
 use super::size_limit::MessageSizeLimit;
+use super::target_watch::TargetWatch;
 use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, OpenOptions, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
@@ -59,6 +61,7 @@ pub(crate) struct SessionSettings {
     /// False if the queue is known to restore the positions of requeued messages.
     pub(super) appends_requeued: bool,
     pub(super) size_limit: MessageSizeLimit,
+    pub(super) target: Option<TargetWatch>,
     delivery_count: HighestDeliveryCount,
     /// The number of reads that an unreadable message has ended.
     crashes: Arc<AtomicU32>,
@@ -73,6 +76,7 @@ impl SessionSettings {
             replay_exchange: None,
             appends_requeued: true,
             size_limit: MessageSizeLimit::default(),
+            target: None,
             delivery_count: HighestDeliveryCount::default(),
             crashes: Arc::default(),
         }
@@ -101,8 +105,12 @@ impl Session {
         let reading =
             Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive replay: reads").await?);
         let publishing = amqp::connect(endpoint, guard, vhost, "redrive replay: publishes").await?;
-        let publisher =
-            Publisher::open(&publishing, settings.size_limit.clone(), settings.replay_exchange.clone());
+        let publisher = Publisher::open(
+            &publishing,
+            settings.size_limit.clone(),
+            settings.replay_exchange.clone(),
+            settings.target.clone(),
+        );
         let publisher = from.call("publish", publisher).await?;
         let channels = Channels::default();
         let reader = ReaderTask {
@@ -124,8 +132,12 @@ impl Session {
         tasks.spawn(
             listen(publishing.events_listener(), output.clone(), settings.clone(), true).in_current_span(),
         );
-        let queue_counter =
-            QueueCounter::new(Arc::clone(&reading), from.clone(), settings.management.clone());
+        let queue_counter = QueueCounter::new(
+            Arc::clone(&reading),
+            from.clone(),
+            settings.management.clone(),
+            channels.clone(),
+        );
         let tasks = Mutex::new(tasks);
         Ok(Self {
             number: output.number,
@@ -147,7 +159,7 @@ impl TransferSession for Session {
     fn lock(&self, wait: Duration) -> BoxFuture<'_, Result<(), ScanError>> {
         Box::pin(async move {
             let SessionSettings { from, management, delivery_count, .. } = &self.settings;
-            lock::acquire_within(&self.reading, from, wait).await?;
+            lock::acquire_within(&self.reading, from, management, wait).await?;
             let facts = management.current_read_facts(&from.vhost, &from.queue).await?.unwrap_or_default();
             let facts = ReadFacts {
                 max_length: None,
@@ -191,9 +203,17 @@ impl TransferSession for Session {
             let ReplayedQueue { endpoint, vhost, .. } = &self.settings.from;
             let flushed = self.channels.commit().await;
             flushed.map_err(|error| amqp::classify_error(endpoint, vhost, "acknowledge messages", error))?;
-            let requeues = requeue_order(requeues, self.settings.appends_requeued);
-            self.queue_counter.requeue(&self.channels, requeues).await
+            if requeues.is_empty() {
+                return Ok(());
+            }
+            let end =
+                PassEnd { from: &self.settings.from, channels: &self.channels, counter: &self.queue_counter };
+            end.requeue(requeue_order(requeues, self.settings.appends_requeued)).await
         })
+    }
+
+    fn unproven_acks(&self) -> u64 {
+        self.channels.unproven_acks().count()
     }
 
     fn open_queue(&self) -> BoxFuture<'_, Result<Box<dyn DeadLetterQueue>, BrokerError>> {

@@ -17,7 +17,7 @@ use redrive_topology::observed::BrokerFacts;
 use redrive_topology::routes::self_binding;
 use serde_json::Value;
 use tokio::sync::Mutex as AsyncMutex;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep, timeout};
 use tracing::Instrument;
 
 use crate::brokers::interface::{BrokerError, ExitWatch};
@@ -28,6 +28,8 @@ const COLUMNS: &str =
     "?columns=messages,messages_unacknowledged,message_bytes,consumer_details,message_stats";
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
+
+const UNCHECKED_INTERVAL: Duration = Duration::from_secs(4);
 
 /// A large vhost is read less often, so that the reads take a tenth of the time.
 const PAUSE_PER_READ_TIME: u32 = 9;
@@ -96,7 +98,10 @@ impl VhostReader {
                 return Ok((queue, QueueStatistics::default()));
             };
             let mut statistics = to_statistics(&columns);
-            let totals = self.management.totals(&self.vhost, &queue).await?;
+            let totals = match self.management.totals(&self.vhost, &queue).await {
+                Err(error) if error.is_node_down() => return Ok((queue, QueueStatistics::default())),
+                totals => totals?,
+            };
             // The totals are newer, and are reported even without statistics.
             let unacknowledged = totals.unacknowledged.and_then(|count| u64::try_from(count).ok());
             statistics.unacknowledged = unacknowledged.or(statistics.unacknowledged);
@@ -148,7 +153,8 @@ impl TargetWatch {
         let began = Instant::now();
         let state = self.0.reader.read_confirmed(|state| self.monitor().exits_in(state)).await;
         *next_read = next_read_after(began);
-        self.monitor().replace_vhost(state?, began - self.0.began);
+        let state = state.inspect_err(|_| self.monitor().on_read_failed(self.0.began.elapsed()))?;
+        self.monitor().replace_vhost(state, began - self.0.began);
         *self.valid_until() = *next_read + GRACE_PERIOD;
         Ok(())
     }
@@ -160,6 +166,11 @@ impl TargetWatch {
             let mut next_read = self.0.next_read.lock().await;
             return if is_valid() { Ok(()) } else { self.read(&mut next_read).await };
         }
+        self.read_if_due();
+        Ok(())
+    }
+
+    fn read_if_due(&self) {
         if let Ok(mut next_read) = self.0.next_read.clone().try_lock_owned()
             && *next_read <= Instant::now()
         {
@@ -171,7 +182,28 @@ impl TargetWatch {
             };
             tokio::spawn(read.in_current_span());
         }
-        Ok(())
+    }
+
+    /// Keeps reading until the watch is dropped. Moved messages can also fail while the run makes no checks, because it
+    /// is paused or waits for a connection.
+    pub(super) fn read_between_checks(&self) {
+        let watched = Arc::downgrade(&self.0);
+        let read = async move {
+            loop {
+                sleep(UNCHECKED_INTERVAL).await;
+                let Some(watch) = watched.upgrade().map(Self) else { return };
+                if watch.monitor().has_moved() {
+                    watch.read_if_due();
+                }
+            }
+        };
+        tokio::spawn(read.in_current_span());
+    }
+
+    /// Whether a publish that the broker has just refused may be in a queue nevertheless.
+    pub(super) async fn may_deliver_refused(&self) -> bool {
+        let is_current = matches!(timeout(GRACE_PERIOD, self.refresh()).await, Ok(Ok(())));
+        !(is_current && self.monitor().exits().refuses_without_delivery)
     }
 
     /// The exits for all added messages, from a read that is at most some seconds old.

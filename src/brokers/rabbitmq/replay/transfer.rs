@@ -89,6 +89,7 @@ impl AmqpTransfer {
         let mut sessions = SessionSettings::new(from.clone(), management.clone());
         let target = settings.target.only_queue(&facts.routes);
         sessions.consumer_timeout = check.objects.takes_timeout().then_some(settings.limits.deadline);
+        sessions.target = exits.as_ref().map(|check| check.watch.clone());
         sessions.appends_requeued = facts.appends_requeued;
         let can_be_bypassed = facts.replay_exchange.clone().filter(|_| !needs_routing_keys);
         sessions.replay_exchange = ReplayExchange::new(can_be_bypassed, &settings.target);

@@ -31,7 +31,7 @@ impl WriterLock {
     ) -> Result<Self, BrokerError> {
         let connection =
             ReadingConnection::open(&target.endpoint, &target.guard, &target.vhost, options.purpose).await?;
-        match lock::acquire_by_policy(&connection, &target, options).await {
+        match lock::acquire_by_policy(&connection, &target, management, options).await {
             Ok(is_taken) => Ok(Self { target, management: management.clone(), connection, is_taken }),
             Err(error) => {
                 amqp::close(&connection).await;

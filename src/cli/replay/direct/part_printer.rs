@@ -119,7 +119,10 @@ impl PartObserver for PartPrinter<'_> {
                     text::clean(&file),
                     words.messages
                 ));
-                return;
+                // Only the archive has the messages that were dropped.
+                if replay.progress().is_none_or(|progress| progress.dropping_exit.is_none()) {
+                    return;
+                }
             }
             let restore =
                 self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);

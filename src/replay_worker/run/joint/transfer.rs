@@ -171,7 +171,10 @@ impl MovingMember<'_> {
             matched: replayed,
             replayed,
             duplicates_possible: before.duplicates_possible
-                + joint.counts.duplicates_possible.min(self.unsettled()),
+                + joint
+                    .counts
+                    .duplicates_possible
+                    .min(self.unsettled() + self.checked.tracking.possible_leftovers()),
             ..before
         };
         let begins = self.before.is_none() && self.checked.tracking.publishes() > 0;

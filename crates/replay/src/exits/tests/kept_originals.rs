@@ -36,13 +36,17 @@ enum JobEnd {
 
 #[derive(Clone, Copy)]
 struct WaitingMessage {
-    since: Duration,
+    /// Fixed when the message arrives.
+    expires: Duration,
     /// `None` for a live message.
     id: Option<u64>,
 }
 
 struct ExpiringRun {
     load: Workload,
+    /// The target's TTL in seconds from 3 seconds after the second half has begun.
+    later_ttl: u64,
+    second_half_began: Option<Duration>,
     engine: Engine,
     monitor: TargetMonitor,
     now: Duration,
@@ -94,16 +98,22 @@ fn start_engine() -> Engine {
     Engine::start(Setup { controls, limits, planned: None, checkpoint: None }, options, Duration::ZERO)
 }
 
+fn with_ttl(seconds: u64) -> Replay {
+    Replay::to(json!({"x-message-ttl": seconds * 1_000}))
+}
+
 impl Workload {
-    fn to_replay(self) -> Replay {
-        Replay::to(json!({"x-message-ttl": self.ttl * 1_000}))
+    fn run(self) -> ExpiringRun {
+        self.run_with_later_ttl(self.ttl)
     }
 
-    fn run(self) -> ExpiringRun {
+    fn run_with_later_ttl(self, later_ttl: u64) -> ExpiringRun {
         let mut run = ExpiringRun {
             load: self,
+            later_ttl,
+            second_half_began: None,
             engine: start_engine(),
-            monitor: self.to_replay().monitor(),
+            monitor: with_ttl(self.ttl).monitor(),
             now: Duration::ZERO,
             dead_letters: (0..DEAD_LETTERS).collect(),
             delivered: Vec::new(),
@@ -134,14 +144,27 @@ impl Workload {
 }
 
 impl ExpiringRun {
+    fn ttl(&self) -> u64 {
+        let has_changed =
+            self.second_half_began.is_some_and(|time| time + Duration::from_secs(3) <= self.now);
+        if has_changed { self.later_ttl } else { self.load.ttl }
+    }
+
+    fn enqueue(&mut self, id: Option<u64>) {
+        self.target.push_back(WaitingMessage { expires: self.now + Duration::from_secs(self.ttl()), id });
+    }
+
     fn consume(&mut self) {
         if self.target.iter().filter(|message| message.id.is_none()).count() < self.load.live_backlog {
-            self.target.push_back(WaitingMessage { since: self.now, id: None });
+            self.enqueue(None);
         }
         self.end_job();
-        self.target.retain(|message| self.now < message.since + Duration::from_secs(self.load.ttl));
+        self.target.retain(|message| self.now < message.expires);
         if let Some(message) = self.target.pop_front_if(|_| self.job.is_none() && self.consumers > 0) {
             let is_later = message.id >= Some(DEAD_LETTERS / 2);
+            if is_later {
+                self.second_half_began.get_or_insert(self.now);
+            }
             self.busy_until = self.now + if is_later { self.load.later_job } else { QUICK_JOB };
             self.job = Some(message);
             self.counters.delivered += 1;
@@ -158,7 +181,7 @@ impl ExpiringRun {
                 (handled - std::mem::replace(&mut self.reported_handled, handled)) as f64 / 2.0;
             let statistics =
                 QueueStatistics { ready: Some(ready), unacknowledged: Some(held), ..self.counters.clone() };
-            self.monitor.replace_vhost(self.load.to_replay().reporting("work", statistics).vhost(), self.now);
+            self.monitor.replace_vhost(with_ttl(self.ttl()).reporting("work", statistics).vhost(), self.now);
         }
     }
 
@@ -201,8 +224,7 @@ impl ExpiringRun {
                 return (1..=self.delivered.len() as u64).map(read).collect();
             }
             EngineCommand::Publish(tag) => {
-                let id = Some(self.delivered[tag.number as usize - 1]);
-                self.target.push_back(WaitingMessage { since: self.now, id });
+                self.enqueue(Some(self.delivered[tag.number as usize - 1]));
                 EngineEvent::Confirmed(tag)
             }
             EngineCommand::Ack { number, multiple, .. } => {
@@ -277,6 +299,47 @@ fn steady_consumer_gets_each_message_once(
         "the consumer was idle for half of {:?}",
         run.now
     );
+}
+
+#[rstest]
+fn copies_keep_their_expiry_when_the_ttl_is_raised(#[values(90, 86_400)] later_ttl: u64) {
+    let load = Workload {
+        ttl: 60,
+        later_job: QUICK_JOB,
+        live_backlog: 0,
+        hands_over: false,
+        later_end: JobEnd::Exit,
+    };
+    let mut run = load.run_with_later_ttl(later_ttl);
+    // A consumer returns between the two expiries, or later.
+    run.now = run.now.max(run.second_half_began.unwrap() + Duration::from_secs(61));
+    run.consume();
+    let waiting = run.target.iter().filter_map(|message| message.id);
+    let kept = BTreeSet::from_iter(run.handled.union(&run.dead_letters).copied().chain(waiting));
+    assert_eq!(kept.len() as u64, DEAD_LETTERS);
+}
+
+#[rstest]
+fn steady_consumer_gets_each_message_once_when_the_ttl_is_raised(#[values(90, 86_400)] later_ttl: u64) {
+    let later_end = JobEnd::Acknowledge;
+    let load = Workload { ttl: 60, later_job: QUICK_JOB, live_backlog: 0, hands_over: false, later_end };
+    let run = load.run_with_later_ttl(later_ttl);
+    assert_eq!(run.end, Some(RunEnd::Finished(ReplayOutcome::Completed)));
+    assert_eq!(run.engine.counts().duplicates_possible, 0);
+}
+
+#[test]
+fn route_for_expired_messages_releases_the_originals_immediately() {
+    let run = RunDepth { keeps_originals: true, ..RunDepth::default() };
+    let keeps_originals_after = |changed: Replay| {
+        let mut monitor = with_ttl(60).monitor();
+        monitor.replace_vhost(changed.vhost(), Duration::ZERO);
+        monitor.permit(&depths(&[("work", 1)]), run, Duration::ZERO);
+        monitor.check_expiry(&depths(&[("work", 1)]), run, Duration::ZERO).is_some()
+    };
+    assert!(keeps_originals_after(Replay::to(json!({}))));
+    assert!(!keeps_originals_after(Replay::ordinary(json!({}))));
+    assert!(!keeps_originals_after(Replay::ordinary(json!({"x-message-ttl": 60_000}))));
 }
 
 #[test]

@@ -1,0 +1,52 @@
+//! Names the stopped nodes behind a failure.
+//!
+//! Only the list of a vhost shows them. For a classic queue on a stopped node, a single read answers `running`, or fails
+//! with 500 if it asks for totals.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrive_topology::outage::QueueOutage;
+
+use super::management::Management;
+use super::snapshot::ALL_QUEUES;
+use super::wire::QueueRow;
+use crate::brokers::interface::{BrokerError, ScanError};
+
+impl Management {
+    /// The queues that are down. The result only explains another failure, so it is empty if the list can't be read.
+    pub(super) async fn outages(&self, vhost: &str) -> BTreeMap<String, QueueOutage> {
+        let mut outages = BTreeMap::new();
+        let add = |row: QueueRow| outages.extend(row.outage());
+        if let Err(error) = self.list("queues", ALL_QUEUES, vhost, add).await {
+            tracing::debug!(%error, "the stopped nodes can't be listed");
+        }
+        outages
+    }
+
+    /// Replaces the error of a read of these queues, if a stopped node has caused it.
+    pub(super) async fn explain_failure(
+        &self,
+        vhost: &str,
+        queues: &BTreeSet<String>,
+        error: BrokerError,
+    ) -> BrokerError {
+        if !matches!(error, BrokerError::ServerError { status: 500, .. }) {
+            return error;
+        }
+        let outages = self.outages(vhost).await;
+        let down = queues.iter().find_map(|queue| Some(queue_down(queue, outages.get(queue)?)));
+        down.unwrap_or(error)
+    }
+}
+
+/// The error for a queue that does not answer.
+pub(super) fn unavailable(queue: &str, outages: &BTreeMap<String, QueueOutage>) -> ScanError {
+    match outages.get(queue) {
+        Some(outage) => queue_down(queue, outage).into(),
+        None => ScanError::Unavailable { queue: queue.to_owned() },
+    }
+}
+
+fn queue_down(queue: &str, outage: &QueueOutage) -> BrokerError {
+    BrokerError::node_down(format!("use the queue {queue:?}"), outage.to_string())
+}

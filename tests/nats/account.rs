@@ -93,6 +93,20 @@ async fn cluster_charges_each_stream_for_its_own_replicas() {
     orders.nats.create_stream("LARGE", json!({"num_replicas": 3, "max_bytes": 150 << 20})).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn small_cluster_without_an_account_limit_keeps_most_storage_for_the_application() {
+    let trio = NatsTrio::start_with("jetstream { max_file_store: 300MB }").await;
+    let orders = Orders::without_pipeline(trio.nodes[0].clone(), json!({"num_replicas": 3}), json!({})).await;
+
+    orders.apply(json!({})).succeeds();
+
+    // Only an update is checked exactly.
+    let mut large = json!({"name": "LARGE", "num_replicas": 3});
+    trio.api("STREAM.CREATE.LARGE", large.clone()).await;
+    large["max_bytes"] = json!(250 << 20);
+    trio.api("STREAM.UPDATE.LARGE", large).await;
+}
+
 #[rstest]
 #[case::server("jetstream { max_file_store: 0 }".to_owned(), "the server has no file storage")]
 #[case::account(account("max_file: 0, max_mem: 64MB"), "the account has no file storage")]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::nats::format::{AccountInfo, ConsumerInfo, StreamInfo};
+use redrive_replay::nats::format::{AccountInfo, ConsumerInfo, StreamConfig, StreamInfo};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -97,6 +97,18 @@ impl NatsClient {
     pub(crate) async fn lacks_storage(&self, stream: &str, bytes: u64) -> bool {
         let invalid = json!({"name": stream, "storage": "file", "max_bytes": bytes, "duplicate_window": -1});
         self.create_stream(stream, &invalid).await.is_err_and(|error| error.kind == NatsErrorKind::NoStorage)
+    }
+
+    /// As [`Self::lacks_storage`], for a cluster. Its leader checks its own limit before it refuses to move and scale an
+    /// existing stream in one update.
+    pub(crate) async fn cluster_lacks_storage(&self, existing: &StreamConfig, bytes: u64) -> bool {
+        let mut invalid = json!(existing);
+        invalid["max_bytes"] = json!(bytes.saturating_add(existing.max_bytes.max(0).unsigned_abs()));
+        invalid["num_replicas"] = json!(if existing.num_replicas > 1 { 1 } else { 3 });
+        invalid["placement"] = json!({"tags": ["redrive-matches-no-server"]});
+        self.update_stream(&existing.name, &invalid)
+            .await
+            .is_err_and(|error| error.kind == NatsErrorKind::NoStorage)
     }
 
     /// `None` if it or its stream does not exist.

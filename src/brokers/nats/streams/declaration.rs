@@ -7,7 +7,7 @@ use redrive_replay::nats::format::{StreamConfig, StreamInfo, StreamRetention};
 use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
 use redrive_replay::plan::preflight::PreflightFinding;
 
-use super::sizes::{create_fitted, limit_fitted, read_account, read_room};
+use super::sizes::{create_within_share, limit_fitted, read_account, read_room};
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
 use crate::brokers::interface::{
     BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison, StreamReservation,
@@ -210,7 +210,7 @@ pub(crate) async fn write_change(
 ) -> Result<(), BrokerError> {
     let client = streams.writer()?;
     let written = match &change.action {
-        StreamAction::Create => create_fitted(client, config).await?,
+        StreamAction::Create => create_within_share(client, streams.name, config).await?,
         StreamAction::Update(_) if sets_size(&change.action) => limit_fitted(client, config).await?,
         StreamAction::Update(_) => client.update_stream(&config.name, config).await?,
         StreamAction::Delete => return Ok(client.delete_stream(&config.name).await.map(drop)?),

@@ -1,7 +1,8 @@
 //! Fits the sizes of Redrive's streams to the account and the server.
 
+use redrive_replay::nats::format::desired::StreamRole;
 use redrive_replay::nats::format::sizes::{MAX_LEDGER_BYTES, MIN_BYTES, StreamRoom};
-use redrive_replay::nats::format::{AccountInfo, StreamConfig, StreamInfo};
+use redrive_replay::nats::format::{AccountInfo, ConsumerName, StreamConfig, StreamInfo};
 
 use crate::brokers::nats::client::{NatsClient, NatsError, NatsErrorKind};
 
@@ -26,10 +27,7 @@ pub(crate) async fn read_room(
         listed => listed?.entries,
     };
     let mut room = account.room(stream.num_replicas, &streams, stored);
-    let mut bytes = room.sufficient_bytes();
-    while bytes >= MIN_BYTES && client.lacks_storage(&stream.name, bytes).await {
-        bytes -= bytes / 4;
-    }
+    let bytes = find_accepted_size(room, |bytes| client.lacks_storage(&stream.name, bytes)).await;
     // A cluster does not refuse even that, so its storage stays unknown.
     if bytes < room.sufficient_bytes() || client.lacks_storage(&stream.name, MORE_THAN_ANY_DISK).await {
         room.on_server = Some(bytes);
@@ -37,14 +35,67 @@ pub(crate) async fn read_room(
     Ok(room)
 }
 
+async fn find_accepted_size<F: Future<Output = bool>>(
+    room: StreamRoom,
+    is_refused: impl Fn(u64) -> F,
+) -> u64 {
+    let mut bytes = room.sufficient_bytes();
+    while bytes >= MIN_BYTES && is_refused(bytes).await {
+        bytes -= bytes / 4;
+    }
+    bytes
+}
+
+/// Creates a stream of a pipeline, below its planned size if a cluster's nodes have little storage. They show that only
+/// to an update of an existing stream, so the ledger gets its final size after its creation.
+pub(crate) async fn create_within_share(
+    client: &NatsClient,
+    name: &ConsumerName,
+    wanted: &StreamConfig,
+) -> Result<StreamInfo, NatsError> {
+    let role = StreamRole::ALL.into_iter().find(|role| role.stream(name) == wanted.name);
+    let Some(role) = role.filter(|role| *role != StreamRole::Ledger) else {
+        let created = create_fitted(client, wanted).await?;
+        let Some(room) = measure_cluster(client, &created.config).await? else { return Ok(created) };
+        let size = room.new_size(StreamRole::Ledger).unwrap_or(MIN_BYTES);
+        return client.update_stream(&wanted.name, &limit_to(&created.config, size)).await;
+    };
+    let room = match client.stream_info(&StreamRole::Ledger.stream(name)).await? {
+        Some(ledger) => measure_cluster(client, &ledger.config).await?,
+        None => None,
+    };
+    let Some(room) = room else { return create_fitted(client, wanted).await };
+    let action = format!("create the stream {:?}", wanted.name);
+    let size = room
+        .new_size(role)
+        .ok_or_else(|| NatsErrorKind::NoStorage.because(&action, &room.describe_shortage()))?;
+    create_fitted(client, &limit_to(wanted, size)).await
+}
+
+fn limit_to(config: &StreamConfig, bytes: u64) -> StreamConfig {
+    StreamConfig { max_bytes: config.max_bytes.min(bytes.cast_signed()), ..config.clone() }
+}
+
+/// The room, if no limit is reported, and a cluster has less than a plan then assumes.
+async fn measure_cluster(
+    client: &NatsClient,
+    ledger: &StreamConfig,
+) -> Result<Option<StreamRoom>, NatsError> {
+    let mut room = read_room(client, &read_account(client).await?, ledger, 0).await?;
+    if room.free_bytes().is_some() {
+        return Ok(None);
+    }
+    let bytes = find_accepted_size(room, |bytes| client.cluster_lacks_storage(ledger, bytes)).await;
+    let is_less = bytes < room.sufficient_bytes();
+    room.on_server = Some(bytes);
+    Ok(is_less.then_some(room))
+}
+
 /// A cluster checks a new stream against outdated statistics, and can then reserve more than it has. It checks an update
 /// exactly, so the size follows the creation, unless the account requires it from the start.
 ///
 /// A small stream has its size from the start. So nodes without file storage refuse the ledger, which is the first.
-pub(crate) async fn create_fitted(
-    client: &NatsClient,
-    wanted: &StreamConfig,
-) -> Result<StreamInfo, NatsError> {
+async fn create_fitted(client: &NatsClient, wanted: &StreamConfig) -> Result<StreamInfo, NatsError> {
     if wanted.max_bytes <= MAX_LEDGER_BYTES.cast_signed() {
         return client.create_stream(&wanted.name, wanted).await.map_err(|error| match error.kind {
             NatsErrorKind::NoStorage => {

@@ -53,7 +53,8 @@ impl StreamRoom {
         self.in_account.unwrap_or(for_default_allowance.max(self.stored.saturating_mul(SHARE)))
     }
 
-    fn free_bytes(self) -> Option<u64> {
+    /// `None` in a cluster whose account has no limit.
+    pub fn free_bytes(self) -> Option<u64> {
         self.on_server.or(self.in_account)
     }
 

@@ -131,3 +131,16 @@ async fn records_behind_an_open_transaction_are_not_committed() {
     let printed = replay.wait_for("every selected record was moved").await;
     assert_has(&printed, "up to 3 may still be in the target");
 }
+
+#[tokio::test]
+async fn records_that_wait_behind_the_first_one_are_no_possible_duplicates() {
+    let orders = orders_with(&["a", "b", "c"]).await;
+    orders.kafka.join(&orders.billing, &orders.topic).await;
+    let replay = RunningReplay::start(&orders, &[]);
+    replay.wait_for("waits for the first commit").await;
+
+    let process = replay.child.id().to_string();
+    assert!(std::process::Command::new("kill").args(["-INT", &process]).status().unwrap().success());
+
+    assert_has(&replay.wait_for("Took").await, "Maybe twice 1 ");
+}

@@ -46,6 +46,11 @@ pub(crate) trait TransferSession: Send + Sync {
     /// Publishes after all earlier messages. The result arrives as [`SessionSignal::Published`].
     fn publish(&self, tag: Tag, message: Arc<PendingPublish>) -> Result<(), SessionEnded>;
 
+    /// Takes back the publishes that the session has held back so far. They are never sent, and get no result.
+    fn withdraw(&self) -> Vec<Tag> {
+        Vec::new()
+    }
+
     /// Removes a delivery from the replayed queue; with `multiple`, also all earlier ones of its channel.
     fn acknowledge(&self, channel: u16, number: u64, multiple: bool);
 

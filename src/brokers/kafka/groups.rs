@@ -79,7 +79,8 @@ impl GroupFinder {
         Ok(found)
     }
 
-    /// The current state of the `failed` groups, or of all groups if none of those reads the topic.
+    /// The current state of the `failed` groups, or of all groups unless those are running on the topic. In a retry topic,
+    /// they can run under another name.
     pub(super) async fn read(
         &self,
         failed: &BTreeSet<String>,
@@ -88,17 +89,22 @@ impl GroupFinder {
     ) -> Result<ReadingGroups, BrokerError> {
         let named = Vec::from_iter(failed.iter().cloned().map(CandidateGroup::Consumer));
         let named = self.read_groups(named, true, is_lasting, topic, ranges).await?;
+        let are_running =
+            !named.groups.is_empty() && named.groups.iter().all(|group| group.members != Some(0));
         // The lag of another group must not stand in for that of a hidden one.
-        if !named.groups.is_empty() || !named.is_complete {
+        if are_running || !named.is_complete {
             return Ok(named);
         }
         let last = self.searches().get(&topic.name).cloned();
-        match last {
+        let mut all = match last {
             Some(last) => {
-                self.read_groups(last.candidates, last.is_complete, is_lasting, topic, ranges).await
+                self.read_groups(last.candidates, last.is_complete, is_lasting, topic, ranges).await?
             }
-            None => self.search(topic, ranges).await,
-        }
+            None => self.search(topic, ranges).await?,
+        };
+        all.groups.retain(|group| named.groups.iter().all(|own| own.name != group.name));
+        all.groups.extend(named.groups);
+        Ok(all)
     }
 
     async fn describe(&self, list: GroupList) -> Vec<CandidateGroup> {

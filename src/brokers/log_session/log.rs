@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::engine::Tag;
 use redrive_replay::message::Message;
 
 use crate::brokers::interface::{BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError};
@@ -29,6 +30,9 @@ pub(crate) enum LogAnswer {
     /// As `Stored`, after this number of earlier copies that consumers may have skipped.
     #[cfg(feature = "kafka")]
     Repeated(u32),
+    /// See [`DeadLetterLog::withdraw`].
+    #[cfg(feature = "kafka")]
+    Withdrawn,
     /// Another attempt would get the same answer, so the message stays a dead letter.
     Rejected(String),
     /// The message is not stored, and is published again later.
@@ -82,8 +86,14 @@ pub(crate) trait DeadLetterLog: Send + Sync + 'static {
     fn start_publish<'a>(
         &'a self,
         target: &'a Self::Target,
+        tag: Tag,
         pending: Arc<PendingPublish>,
     ) -> BoxFuture<'a, Result<PendingAnswer, BrokerError>>;
+
+    /// Takes back the messages that are not sent yet.
+    fn withdraw(&self) -> Vec<Tag> {
+        Vec::new()
+    }
 
     fn count_queue<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<CountedQueue, BrokerError>>;
 

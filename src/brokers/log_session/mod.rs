@@ -147,6 +147,10 @@ impl<L: DeadLetterLog> TransferSession for LogSession<L> {
         Ok(())
     }
 
+    fn withdraw(&self) -> Vec<Tag> {
+        self.log.withdraw()
+    }
+
     fn acknowledge(&self, channel: u16, number: u64, multiple: bool) {
         self.channel.send_modify(|current| {
             self.acknowledged.lock().extend(current.acknowledge(channel, number, multiple));

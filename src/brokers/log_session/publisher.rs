@@ -40,16 +40,16 @@ pub(super) async fn publish_all(
 async fn send_batch(log: &impl DeadLetterLog, batch: Vec<QueuedPublish>) -> Result<SentBatch, BrokerError> {
     let target = log.read_target().await?;
     let mut originals = Vec::new();
-    for (_, pending) in &batch {
+    for (tag, pending) in &batch {
         originals.push(match &pending.original {
-            Some(original) => log.start_publish(&target, original.clone()).await?,
+            Some(original) => log.start_publish(&target, *tag, original.clone()).await?,
             None => Box::pin(ready(Ok(LogAnswer::Stored))),
         });
     }
     let mut sent = SentBatch::new();
     for ((tag, pending), original) in batch.into_iter().zip(originals) {
         let answer: PendingAnswer = match original.await {
-            Ok(LogAnswer::Stored) => log.start_publish(&target, pending).await?,
+            Ok(LogAnswer::Stored) => log.start_publish(&target, tag, pending).await?,
             #[cfg(feature = "nats")]
             Ok(LogAnswer::Deferred(_)) => Box::pin(ready(Ok(LogAnswer::Deferred(pending)))),
             failure => Box::pin(ready(failure)),
@@ -79,6 +79,8 @@ async fn collect_answers(batch: SentBatch) -> Result<Vec<Published>, ScanError> 
             LogAnswer::Stored => Published::Confirmed(tag),
             #[cfg(feature = "kafka")]
             LogAnswer::Repeated(copies) => Published::Repeated(tag, copies),
+            #[cfg(feature = "kafka")]
+            LogAnswer::Withdrawn => continue,
             LogAnswer::Rejected(why) => {
                 tracing::warn!(why, "the target has rejected a message, which stays a dead letter");
                 Published::Unroutable(tag)

@@ -93,6 +93,9 @@ async fn check_ledger(
     };
     let mut parts = vec![describe_ledger(ledger)];
     match durability {
+        Ok(Some(finding)) if finding.severity == PreflightSeverity::Error => {
+            return vec![CheckedPart::of_finding("ledger", &finding)];
+        }
         Ok(finding) => parts.extend(finding.map(|finding| CheckedPart::of_finding("ledger", &finding))),
         Err(error) => parts.push(CheckedPart::new("ledger", PartState::NotChecked, error)),
     }

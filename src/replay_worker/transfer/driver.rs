@@ -143,9 +143,15 @@ impl Driver {
         tokio::select! {
             Ok(()) = inputs.controls.changed() => {
                 let controls = inputs.controls.borrow_and_update().clone();
+                if controls.cancel {
+                    self.withdraw_unsent();
+                }
                 self.send_events([EngineEvent::ControlsChanged(controls)]);
             }
-            () = inputs.stop.cancelled(), if !self.parts.engine.is_stopping() => self.send_events([EngineEvent::Stop]),
+            () = inputs.stop.cancelled(), if !self.parts.engine.is_stopping() => {
+                self.withdraw_unsent();
+                self.send_events([EngineEvent::Stop]);
+            }
             () = inputs.test_requests.notified() => {
                 self.parts.engine.test_now(self.parts.clock.now());
                 self.send_events([EngineEvent::Tick]);
@@ -353,8 +359,19 @@ impl Driver {
         }
     }
 
+    /// A message that was never sent is no possible duplicate.
+    fn withdraw_unsent(&mut self) {
+        for tag in self.session.iter().flat_map(|session| session.link.withdraw()) {
+            self.parts.engine.withdraw(tag, self.parts.clock.now());
+            if let Some(content) = self.contents.get(&tag) {
+                self.parts.tracked[content.part].on_refused();
+            }
+        }
+    }
+
     /// Closes both connections, whichever of them was lost.
     fn close_session(&mut self) {
+        self.withdraw_unsent();
         self.contents.clear();
         self.positions.on_connection_closed();
         self.requeues.clear();

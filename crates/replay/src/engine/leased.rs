@@ -35,6 +35,12 @@ impl Engine {
         self.pass.groups.extend(group.map(|group| (tag, group)));
     }
 
+    /// Takes back a publish that was never sent, because the run or its session ends.
+    #[doc(hidden)]
+    pub fn withdraw(&mut self, tag: Tag, now: Duration) {
+        self.flow.on_refused(tag, &mut self.pass, &self.options, now);
+    }
+
     /// Counts a publish that is repeated although it may have arrived.
     #[doc(hidden)]
     pub fn count_possible_duplicate(&mut self) {

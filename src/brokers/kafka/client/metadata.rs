@@ -34,6 +34,8 @@ pub(crate) struct Topic {
     pub(crate) partitions: i32,
     /// The fewest of any partition. One that is being moved has more.
     pub(super) replicas: u16,
+    /// The fewest of any partition.
+    pub(super) in_sync: Option<u16>,
     pub(super) raw_id: Option<[u8; 16]>,
     operations: Option<i32>,
 }
@@ -126,8 +128,10 @@ pub(super) async fn describe(kafka: &Kafka, name: &str) -> krafka::Result<Topic>
     }
     let operations = with_retries(kafka, &[], |attempt| request_operations(kafka, &request, attempt)).await?;
     let replicas = described.partitions.iter().map(|partition| partition.replica_nodes.len()).min();
+    let in_sync = described.partitions.iter().map(|partition| partition.isr_nodes.len()).min();
     Ok(Topic {
         name: name.to_owned(),
+        in_sync: in_sync.and_then(|count| u16::try_from(count).ok()),
         id: raw_id.map(|id| BASE64_URL_SAFE_NO_PAD.encode(id)),
         partitions: i32::try_from(described.partitions.len()).unwrap_or(i32::MAX),
         replicas: replicas.and_then(|count| u16::try_from(count).ok()).unwrap_or(1),

@@ -52,7 +52,11 @@ impl KafkaClient {
 
     pub(crate) async fn read_durability(&self, topic: &str) -> Result<TopicDurability, BrokerError> {
         let described = self.describe_topic(topic).await?;
-        Ok(TopicDurability::new(topic, described.replicas, &self.known_configs(&described).await?))
+        let configs = self.known_configs(&described).await?;
+        Ok(TopicDurability {
+            in_sync: described.in_sync,
+            ..TopicDurability::new(topic, described.replicas, &configs)
+        })
     }
 
     /// Creates a topic with one partition, unless it exists, and returns once that has a leader. The topic is at least as

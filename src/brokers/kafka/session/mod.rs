@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use redrive_replay::engine::Tag;
 use redrive_replay::message::Outgoing;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::log_scope::LogScope;
@@ -165,14 +166,19 @@ impl DeadLetterLog for KafkaSession {
     fn start_publish<'a>(
         &'a self,
         _: &'a Self::Target,
+        tag: Tag,
         pending: Arc<PendingPublish>,
     ) -> BoxFuture<'a, Result<PendingAnswer, BrokerError>> {
         Box::pin(async move {
             let partition = self.setup.placement.place(&pending.message).await?;
             let message =
                 Arc::try_unwrap(pending).map_or_else(|shared| shared.message.clone(), |own| own.message);
-            Ok(self.publisher.publish(message, partition).await)
+            Ok(self.publisher.publish(tag, message, partition).await)
         })
+    }
+
+    fn withdraw(&self) -> Vec<Tag> {
+        self.publisher.withdraw()
     }
 
     fn count_queue<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<CountedQueue, BrokerError>> {

@@ -3,13 +3,14 @@
 //! A partition in which the target's group has no commit gets a queue. Its first record is confirmed only when consumers
 //! can no longer skip it, and the others wait behind it. They all stay dead letters until then, even if the run is killed.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::ready;
 use parking_lot::Mutex;
+use redrive_replay::engine::Tag;
 use redrive_replay::kafka::partitioning::partition_of_key;
 use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::{CopyId, FirstCopy, FirstCopyStep};
@@ -31,7 +32,11 @@ pub(super) struct TargetPublisher {
     producer: RecordProducer,
     targets: Arc<FollowedTargets>,
     queues: Mutex<PartitionQueues>,
+    unsent: UnsentRecords,
 }
+
+/// The queued records that are neither first in their partition nor withdrawn.
+type UnsentRecords = Arc<Mutex<HashSet<Tag>>>;
 
 #[derive(Default)]
 struct PartitionQueues {
@@ -41,6 +46,7 @@ struct PartitionQueues {
 }
 
 struct QueuedRecord {
+    tag: Tag,
     copy: OutgoingCopy,
     answer: oneshot::Sender<PendingAnswer>,
 }
@@ -54,11 +60,11 @@ struct OutgoingCopy {
 
 impl TargetPublisher {
     pub(super) fn new(producer: RecordProducer, targets: Arc<FollowedTargets>) -> Self {
-        Self { producer, targets, queues: Mutex::default() }
+        Self { producer, targets, queues: Mutex::default(), unsent: Arc::default() }
     }
 
     /// Each partition gets its records in the order of the calls.
-    pub(super) async fn publish(&self, message: Outgoing, partition: Option<i32>) -> PendingAnswer {
+    pub(super) async fn publish(&self, tag: Tag, message: Outgoing, partition: Option<i32>) -> PendingAnswer {
         let consumers = self.targets.find(&message);
         let id = CopyId::of(&message.properties);
         let record = NewRecord::from_parts(message.properties, message.body);
@@ -72,11 +78,16 @@ impl TargetPublisher {
             return copy.publish(partition).await;
         };
         let (answer, answered) = oneshot::channel();
+        self.unsent.lock().insert(tag);
         // If the queue has ended, the answer reports that.
-        let _ = queue.send(QueuedRecord { copy, answer });
+        let _ = queue.send(QueuedRecord { tag, copy, answer });
         Box::pin(async move {
             answered.await.map_err(|_| ScanError::Failed("a record was not published".to_owned()))?.await
         })
+    }
+
+    pub(super) fn withdraw(&self) -> Vec<Tag> {
+        self.unsent.lock().drain().collect()
     }
 
     /// The producer's own choice would bypass the queues.
@@ -105,7 +116,7 @@ impl TargetPublisher {
         let key = (consumers.topic.clone(), partition);
         if !queues.senders.contains_key(&key) && consumers.needs_first_copy(Some(partition)) {
             let (sender, records) = mpsc::unbounded_channel();
-            tokio::spawn(publish_queue(partition, records));
+            tokio::spawn(publish_queue(partition, records, self.unsent.clone()));
             queues.senders.insert(key.clone(), sender);
         }
         queues.senders.get(&key).cloned()
@@ -113,10 +124,18 @@ impl TargetPublisher {
 }
 
 /// Ends with its session, and at the first error.
-async fn publish_queue(partition: i32, mut records: mpsc::UnboundedReceiver<QueuedRecord>) {
-    while let Some(QueuedRecord { copy, mut answer }) = records.recv().await {
+async fn publish_queue(
+    partition: i32,
+    mut records: mpsc::UnboundedReceiver<QueuedRecord>,
+    unsent: UnsentRecords,
+) {
+    while let Some(QueuedRecord { tag, copy, mut answer }) = records.recv().await {
         if answer.is_closed() {
             return;
+        }
+        if !unsent.lock().remove(&tag) {
+            let _ = answer.send(ready(Ok(LogAnswer::Withdrawn)).boxed());
+            continue;
         }
         if !copy.consumers.needs_first_copy(Some(partition)) {
             let _ = answer.send(copy.publish(Some(partition)).await);
@@ -174,7 +193,7 @@ impl OutgoingCopy {
                     if is_last {
                         return Ok(LogAnswer::Repeated(repeats));
                     }
-                    copy = Some(FirstCopy { offset: written.offset.unsigned_abs(), term });
+                    copy = Some(FirstCopy { offset: written.offset.unsigned_abs(), term, repeats });
                 }
             }
         }

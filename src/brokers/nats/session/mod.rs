@@ -13,6 +13,7 @@ use std::time::Duration;
 use futures::TryFutureExt;
 use futures::future::{BoxFuture, ready};
 use parking_lot::Mutex;
+use redrive_replay::engine::Tag;
 use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StoredMessage};
 use redrive_replay::plan::settings::RunSettings;
 use tokio::sync::Mutex as AsyncMutex;
@@ -190,6 +191,7 @@ impl DeadLetterLog for NatsSession {
     fn start_publish<'a>(
         &'a self,
         target: &'a Self::Target,
+        _: Tag,
         pending: Arc<PendingPublish>,
     ) -> BoxFuture<'a, Result<PendingAnswer, BrokerError>> {
         Box::pin(publisher::start_publish(&self.setup, target.as_ref(), pending))

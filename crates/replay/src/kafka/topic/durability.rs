@@ -16,6 +16,8 @@ const USUAL_MIN_IN_SYNC: u16 = 2;
 pub struct TopicDurability {
     pub topic: String,
     pub replicas: u16,
+    /// The replicas that are in sync now.
+    pub in_sync: Option<u16>,
     /// `None` if the broker does not report the setting.
     pub min_in_sync: Option<u16>,
     pub allows_unclean_election: Option<bool>,
@@ -35,6 +37,7 @@ impl TopicDurability {
         Self {
             topic: topic.to_owned(),
             replicas,
+            in_sync: None,
             min_in_sync: min_in_sync.map(|wanted| wanted.min(replicas)),
             allows_unclean_election: configs
                 .get(UNCLEAN_ELECTION_CONFIG)
@@ -42,8 +45,18 @@ impl TopicDurability {
         }
     }
 
-    /// Whether this topic of Redrive is less durable than a dead-letter topic.
+    /// Whether this topic of Redrive is less durable than a dead-letter topic, or has lost too many replicas for a write.
     pub fn compare(&self, dead_letters: &Self) -> Option<PreflightFinding> {
+        if let (Some(in_sync), Some(needed)) = (self.in_sync, self.min_in_sync)
+            && in_sync < needed
+        {
+            let message = format!(
+                "{:?} takes no records, because only {in_sync} of the {needed} required replicas are in sync: start the \
+                 brokers that are down",
+                self.topic
+            );
+            return Some(PreflightFinding::error("TooFewReplicasInSync", message));
+        }
         let mut remedies = Vec::new();
         if self.replicas < dead_letters.replicas {
             remedies.push(format!("raise its replicas from {} to {}", self.replicas, dead_letters.replicas));
@@ -121,6 +134,22 @@ mod tests {
             replicas,
             &configs.map(|(name, value)| (name.into(), value.into())).collect(),
         )
+    }
+
+    #[rstest]
+    #[case(2, None)]
+    #[case(1, Some("TooFewReplicasInSync"))]
+    fn topic_takes_records_only_with_enough_replicas_in_sync(
+        #[case] in_sync: u16,
+        #[case] wanted: Option<&str>,
+    ) {
+        let topic = TopicDurability {
+            replicas: 3,
+            in_sync: Some(in_sync),
+            min_in_sync: Some(2),
+            ..TopicDurability::default()
+        };
+        assert_eq!(topic.compare(&topic).map(|finding| finding.check), wanted);
     }
 
     #[rstest]

@@ -11,6 +11,10 @@ use super::groups::PartitionPosition;
 /// A member looks up its position within this time after its assignment.
 const STARTUP_TIME: Duration = Duration::from_secs(5);
 
+/// A consumer that gets its partition late can skip a copy although the group's members stay the same. Without other
+/// traffic it then never commits, so the record is published again after this time, which doubles with each repeat.
+const FIRST_REPEAT_DELAY: Duration = Duration::from_secs(30);
+
 /// The period in which a group has the same members, without a rebalance.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GroupTerm {
@@ -42,6 +46,15 @@ impl GroupTerm {
 pub struct FirstCopy {
     pub offset: u64,
     pub term: GroupTerm,
+    /// The earlier copies of its record.
+    pub repeats: u32,
+}
+
+impl FirstCopy {
+    fn is_overdue(self, term: GroupTerm) -> bool {
+        let delay = FIRST_REPEAT_DELAY.saturating_mul(2_u32.saturating_pow(self.repeats));
+        term.last_seen.saturating_sub(self.term.last_seen) >= delay
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +74,8 @@ impl FirstCopyStep {
         };
         let has_same_members = term.continues(copy.term);
         if !has_commit {
-            return if term.has_started() && !has_same_members { Self::Publish } else { Self::Wait };
+            let may_be_skipped = !has_same_members || copy.is_overdue(term);
+            return if term.has_started() && may_be_skipped { Self::Publish } else { Self::Wait };
         }
         if unread.start <= copy.offset {
             return Self::Confirm;
@@ -115,6 +129,7 @@ mod tests {
 
     #[rstest]
     #[case::in_work(None, 8, "aaaa", Wait)]
+    #[case::no_commit_for_long(None, 8, "aaaaaaaa", Publish)]
     #[case::handled(Some(8), 8, "aaa", Confirm)]
     #[case::outdated_end(Some(8), 7, "aaa", Wait)]
     #[case::commit_in_front(Some(7), 9, "aa-b", Confirm)]
@@ -129,6 +144,9 @@ mod tests {
         #[case] history: &str,
         #[case] wanted: FirstCopyStep,
     ) {
-        assert_eq!(choose(Some(FirstCopy { offset: 7, term: term("aa") }), commit, end, history), wanted);
+        assert_eq!(
+            choose(Some(FirstCopy { offset: 7, term: term("aa"), repeats: 0 }), commit, end, history),
+            wanted
+        );
     }
 }

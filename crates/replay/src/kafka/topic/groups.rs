@@ -155,9 +155,13 @@ impl ReadingGroups {
     /// group, else the one that has read the most. An abandoned group would otherwise hide all progress. `None` if it is
     /// unknown.
     pub fn followed(&self, failed: &BTreeSet<String>) -> Option<ReadingGroup> {
-        let own =
-            self.groups.iter().filter(|group| failed.iter().any(|name| is_same_group(name, &group.name)));
         let running = self.groups.iter().filter(|group| group.members != Some(0));
+        // A group can have old commits under its name, and run with the suffix of a retry topic.
+        let own = failed.iter().flat_map(|name| {
+            let runs = running.clone().any(|group| is_same_group(name, &group.name));
+            let same = self.groups.iter().filter(|group| is_same_group(name, &group.name));
+            same.filter(move |group| !runs || group.members != Some(0))
+        });
         let own = own.cloned().reduce(ReadingGroup::slowest_with);
         if let Some(group) = own.or_else(|| running.max_by_key(|group| group.position.lag).cloned()) {
             return Some(group);

@@ -47,7 +47,7 @@ impl TargetRequest {
     /// Why a run ends after it has waited for such a commit in vain.
     pub fn describe_missing_commit(&self, topic: &str, partition: i32) -> String {
         let problem = format!(
-            "no consumer has committed in partition {partition} of {topic:?}, so one with auto.offset.reset=latest could skip the records: check the consumers, and end any open transaction"
+            "no consumer has committed in partition {partition} of {topic:?}, so one with auto.offset.reset=latest could skip the records: check the consumers, end any open transaction, and replay again"
         );
         if self.is_automatic {
             return problem;
@@ -222,8 +222,12 @@ impl TopicTarget {
                 Some(PreflightFinding::info("ConsumersUncounted", message))
             }
             Some(0) if self.request.requires_consumers => {
+                let of_group = group
+                    .filter(|group| !group.name.is_empty())
+                    .map(|group| format!(" of the group {:?}", group.name));
+                let of_group = of_group.unwrap_or_default();
                 let message = format!(
-                    "{name:?} has no running consumer: the replay waits for one, so start one, or use {}",
+                    "{name:?} has no running consumer{of_group}: the replay waits for one, so start one, or use {}",
                     self.request.names.without_consumers()
                 );
                 Some(PreflightFinding::warning(NO_CONSUMER_CHECK, message))

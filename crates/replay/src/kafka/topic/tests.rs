@@ -199,7 +199,12 @@ fn depth_is_the_lag_of_the_own_or_the_slowest_running_group() {
 #[case::several(&["billing", "mail"], (0, 900))]
 #[case::no_reader(&["other"], (1, 7))]
 fn failed_group_is_followed_whatever_other_groups_do(#[case] failed: &[&str], #[case] wanted: (u64, u64)) {
-    let groups = vec![group("mail-retry-1000", 1, 1), group("billing", 0, 900), group("slow", 1, 7)];
+    let groups = vec![
+        group("mail", 0, 50),
+        group("mail-retry-1000", 1, 1),
+        group("billing", 0, 900),
+        group("slow", 1, 7),
+    ];
     let readers = ReadingGroups { groups, ..ReadingGroups::default() };
     let followed = readers.followed(&failed.iter().map(ToString::to_string).collect()).unwrap();
     assert_eq!((followed.members.unwrap(), followed.position.lag), wanted);

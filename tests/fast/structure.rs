@@ -180,8 +180,7 @@ fn channels_are_opened_through_open_channel() {
 }
 
 /// The methods of the management client that only the other ones read through, or that send no request.
-const NO_READS: &str =
-    "^(new|supervised|with_limits|address|send|list|each|queue_columns|explained|correct_totals)$";
+const NO_READS: &str = "^(new|supervised|with_limits|address|send|list|each|queue_columns|explained|explain_failure|correct_totals)$";
 const WRITES: &str = "^((put|delete|detach)_.*|bind|unbind|permit_write)$";
 
 #[test]

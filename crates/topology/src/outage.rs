@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::routes::notes::list_names;
-
-/// Why a queue is down. It displays as the cause and the remedy.
+/// Why a queue, or the metadata store of a cluster, is down. It displays as the cause and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QueueOutage {
     nodes: BTreeSet<String>,
@@ -23,10 +21,15 @@ impl QueueOutage {
         (!nodes.is_empty() && nodes.len() * 2 >= members.len()).then_some(Self { nodes })
     }
 
+    pub fn has_several_nodes(&self) -> bool {
+        self.nodes.len() > 1
+    }
+
     /// Such as `node "rabbit@a"`.
     pub fn name_nodes(&self) -> String {
         let noun = if self.nodes.len() == 1 { "node" } else { "nodes" };
-        format!("{noun} {}", list_names(&self.nodes))
+        let names = Vec::from_iter(self.nodes.iter().map(|node| format!("{node:?}")));
+        format!("{noun} {}", names.join(", "))
     }
 }
 

@@ -201,6 +201,14 @@ impl WatchedBroker {
             let retrying =
                 counts.ok().filter(|_| has_retries).and_then(|counts| retry_queues().count(counts).ok());
             let row = self.queue_row(queue.clone(), *received, attempt);
+            if let Some(outage) = &queue.outage
+                && row.queue.messages.is_none()
+                && queue.routes.role.keeps_messages()
+            {
+                overview
+                    .omissions
+                    .push(format!("The depth of {:?} is unknown, because {outage}.", queue.name));
+            }
             overview.queues.push(QueueOverviewRow { has_retries, retrying, ..row });
         }
     }

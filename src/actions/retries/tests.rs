@@ -56,6 +56,7 @@ fn external_retries_are_counted_by_their_routes(
     let pipeline = pipeline("None", json!({"deadLetter": {"ownership": "External"}}));
     let returns_to = returns_to.iter().map(ToString::to_string).collect();
     let queue = DiscoveredQueue {
+        outage: None,
         vhost: "/".to_owned(),
         name: "wait".to_owned(),
         messages: None,

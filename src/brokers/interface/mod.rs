@@ -33,6 +33,7 @@ use futures::future::BoxFuture;
 pub(crate) use redrive_replay::capabilities::Capabilities;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
+use redrive_topology::outage::QueueOutage;
 use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Deserialize, Serialize};
 
@@ -292,6 +293,9 @@ pub(crate) struct DiscoveredQueue {
     pub(crate) name: String,
     /// `None` if the queue is unavailable.
     pub(crate) messages: Option<i64>,
+    /// The stopped nodes that make it unavailable.
+    #[serde(skip)]
+    pub(crate) outage: Option<QueueOutage>,
     pub(crate) is_dead_letter_queue: bool,
     /// Whether the broker shows that an operator's pipeline uses it, in any namespace or cluster.
     #[serde(skip)]

@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use redrive_replay::count::Count;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
-use redrive_replay::exits::{RunDepth, TargetExits, UnverifiedExits};
+use redrive_replay::exits::{RouteOutages, RunDepth, TargetExits, UnverifiedExits};
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::full_queue::FullQueueRisk;
 use redrive_replay::results::progress::QueuePosition;
@@ -113,6 +113,16 @@ pub(crate) trait ExitWatch: Send + Sync {
 
     /// The exits that moved messages may have taken unseen. Call it only after a move.
     fn unverified(&self) -> UnverifiedExits;
+
+    /// The queues of the run that are down, by the last read.
+    fn outages(&self) -> RouteOutages {
+        RouteOutages::default()
+    }
+
+    /// Whether the replayed queue may have brought back the originals of any moved messages.
+    fn may_have_leftovers(&self) -> bool {
+        false
+    }
 
     /// Adds a message that is about to move to the target.
     fn add(&self, message: &Outgoing);

@@ -85,6 +85,7 @@ impl Broker for MemoryBroker {
                     let work_queues = Vec::from_iter(senders.map(|(sender, _)| sender.clone()));
                     let role = if work_queues.is_empty() { RouteRole::Other } else { RouteRole::DeadLetter };
                     DiscoveredQueue {
+                        outage: None,
                         vhost: vhost.to_owned(),
                         name: name.clone(),
                         messages: Some(state.queues[name].depth().cast_signed()),

@@ -43,6 +43,7 @@ impl Management {
                 vhost: vhost.to_owned(),
                 name: name.clone(),
                 messages: queue.totals.messages,
+                outage: observed.outages.get(name).cloned(),
                 is_dead_letter_queue: roles.role(name) == RouteRole::DeadLetter,
                 capacity: None,
                 retention_seconds: None,

@@ -84,6 +84,8 @@ async fn read_vhost(client: &Management, vhost: &str) -> Result<Answers, BrokerE
         client.without_own_consumers(vhost, &snapshot, consumers.clone()).await,
         client.queue_clients(vhost, &snapshot).await,
         client.discover(vhost).await?,
+        client.outages(vhost).await,
+        client.cluster_outage(vhost).await,
     }
 }
 

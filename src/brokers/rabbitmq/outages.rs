@@ -6,11 +6,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_topology::outage::QueueOutage;
+use serde::Deserialize;
 
+use super::http::{CallDescription, ManagementCall};
 use super::management::Management;
+use super::path;
+use super::refusal::bounded;
 use super::snapshot::ALL_QUEUES;
 use super::wire::QueueRow;
 use crate::brokers::interface::{BrokerError, ScanError};
+
+#[derive(Deserialize)]
+struct NodeRow {
+    name: String,
+    running: bool,
+}
 
 impl Management {
     /// The queues that are down. The result only explains another failure, so it is empty if the list can't be read.
@@ -21,6 +31,20 @@ impl Management {
             tracing::debug!(%error, "the stopped nodes can't be listed");
         }
         outages
+    }
+
+    /// The stopped nodes, if the others lack the majority that each declaration needs. Without the tag `monitoring`, a
+    /// user sees them only as members of the vhost's queues.
+    pub(super) async fn cluster_outage(&self, vhost: &str) -> Option<QueueOutage> {
+        let about = CallDescription::new("list", "nodes", "");
+        let call = ManagementCall::get(path::api(&["nodes"]).ok()?, "?columns=name,running", about);
+        let read = async { self.send(call, &[]).await?.json::<Vec<NodeRow>>().await };
+        let Ok(nodes) = read.await else {
+            return self.outages(vhost).await.into_values().find(QueueOutage::has_several_nodes);
+        };
+        let name = |node: &NodeRow| bounded(&node.name);
+        let running = nodes.iter().filter(|node| node.running).map(name).collect();
+        QueueOutage::of_members(&nodes.iter().map(name).collect(), &running)
     }
 
     /// Replaces the error of a read of these queues, if a stopped node has caused it.

@@ -1,6 +1,6 @@
 //! The progress of a run, and when it is written to the store: with each checkpoint, and otherwise only if it differs.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use crate::api;
 use crate::api::conditions::{cut, now, shortened};
 use crate::api::{ByteString, ProgressOutcome, ProgressState, ReplayProgress, Time};
+use crate::brokers::interface::Transfer;
 use crate::replay_worker::audit::{AuditRecord, StatusLog};
 use crate::replay_worker::clock;
 use crate::replay_worker::store::{ReplayStore, StoreError};
@@ -32,6 +33,7 @@ pub(in crate::replay_worker) struct Progress {
     total: i64,
     current: Mutex<ReplayProgress>,
     records: Mutex<StatusLog>,
+    transfer: OnceLock<Arc<dyn Transfer>>,
     written: tokio::sync::Mutex<WrittenProgress>,
 }
 
@@ -59,11 +61,28 @@ impl Progress {
                 progress.audit_records.as_ref().map_or(&[], |stored| &stored.0),
             )),
             current: Mutex::new(progress.clone()),
+            transfer: OnceLock::new(),
             written: tokio::sync::Mutex::new(WrittenProgress {
                 progress: Some(progress),
                 at: Instant::now(),
                 checklist: None,
             }),
+        }
+    }
+
+    /// From now on, each write names the stopped nodes that this transfer sees.
+    pub(in crate::replay_worker) fn report_outages_of(&self, transfer: Arc<dyn Transfer>) {
+        self.transfer.get_or_init(|| transfer);
+    }
+
+    /// A stopped node shows as a refusal, a timeout or silence, depending on the call that meets it first.
+    fn explain_outage(&self, progress: &mut ReplayProgress) {
+        let watch = self.transfer.get().and_then(|transfer| transfer.exits());
+        let explained = watch.and_then(|watch| watch.outages().explain(progress.message.as_deref()));
+        if let Some(why) = explained.filter(|_| progress.outcome.is_none()) {
+            progress.message = Some(shortened(why));
+            progress.rate = None;
+            progress.eta = None;
         }
     }
 
@@ -195,6 +214,7 @@ impl Progress {
 
     async fn write(&self, written: &mut WrittenProgress) -> Result<(), StoreError> {
         let mut progress = self.update(|progress| progress.clone());
+        self.explain_outage(&mut progress);
         // Read after the counts, so that each counted message has its record.
         progress.audit_records = self.records.lock().bytes().map(ByteString);
         let checklist =

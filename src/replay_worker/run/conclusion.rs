@@ -79,7 +79,7 @@ impl WorkerGroup<'_> {
             if worker.progress.update(|progress| progress.replayed) > 0 {
                 outcome = with_exits(outcome, &worker.unverified_exits());
             }
-            results.push(WorkResult::Ended(outcome));
+            results.push(WorkResult::Ended(worker.with_leftovers(outcome)));
         }
         results
     }

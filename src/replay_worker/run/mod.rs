@@ -235,6 +235,7 @@ impl Worker {
             return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::Failed, &why))));
         }
         let transfer = self.task.prepare_transfer().await?;
+        self.progress.report_outages_of(transfer.clone());
         let is_first = self.progress.checkpoint_so_far().is_none();
         if is_first && let Some(why) = start::refuse_start(&self.task.plan, &*transfer) {
             tracing::warn!(why, "the replay does not start");

@@ -97,7 +97,7 @@ impl WorkerGroup<'_> {
         let observed = first.task.returns.observe_all(&*queue, counters, stop).await;
         queue.close().await;
         for (worker, one) in self.0.iter().zip(observed.iter().flatten()) {
-            worker.task.returns.record_causes(from, one);
+            worker.task.returns.record(from, one);
         }
         observed
     }
@@ -211,7 +211,24 @@ impl Worker {
         if check.unknown() > 0 && !check.is_automatic {
             self.progress.update(|progress| progress.unfinished = Some(check.unknown().cast_signed()));
         }
-        self.with_missing_evidence(check.add_to(reached, self.capabilities().words))
+        self.with_leftovers(self.with_missing_evidence(check.add_to(reached, self.capabilities().words)))
+    }
+
+    /// Adds the originals that the counts of returns have found, as possible duplicates. Call it once.
+    pub(super) fn with_leftovers(&self, ended: ProgressOutcome) -> ProgressOutcome {
+        let returns = &self.task.returns;
+        let count = self.progress.update(|progress| {
+            let count = returns.found_leftovers().min(progress.replayed.unsigned_abs());
+            progress.duplicates_possible += count.saturating_sub(returns.possible_leftovers()).cast_signed();
+            count
+        });
+        if count == 0 {
+            return ended;
+        }
+        let text = format!(
+            "an outage has brought back up to {count} originals of moved messages: discard those that consumers have handled"
+        );
+        with(ended, &text)
     }
 
     /// Adds the exits that this worker has seen to the progress, so that its successor reports them too. Returns all.
@@ -282,7 +299,8 @@ impl Worker {
     fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
         let Some(end) = self.supervision.requested_end() else { return WorkResult::Interrupted };
         let ended = ended_before_count(reached, &end, self.task.returns.causes().describe());
-        WorkResult::Ended(with_exits(self.with_missing_evidence(ended), &self.unverified_exits()))
+        let ended = with_exits(self.with_missing_evidence(ended), &self.unverified_exits());
+        WorkResult::Ended(self.with_leftovers(ended))
     }
 }
 

@@ -233,6 +233,7 @@ impl ReplayTask {
         run.criteria.queues = facts.queues.clone();
         run.replay_exchange.clone_from(&facts.replay_exchange);
         self.returns.criteria.queues = facts.queues.clone();
+        self.returns.transfer = Some(transfer.clone());
         self.transfer = Some(transfer.clone());
         if let Some(exits) = transfer.exits().filter(|_| needs_duplicate_room(&self.plan, &*transfer)) {
             exits.reserve_duplicate_room();

@@ -17,7 +17,7 @@ use redrive_replay::selection::log_scope::LogScope;
 use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
-use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
+use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError, Transfer};
 
 /// Remembers the messages that a worker moves, and finds them again. Clones share the remembered messages.
 #[derive(Clone)]
@@ -27,14 +27,16 @@ pub(crate) struct ReturnTracker {
     pub(crate) scan_limit: u64,
     /// The log to which the criteria's end offsets belong. Some brokers have no topic ids that would show it.
     pub(crate) replayed_log: Option<String>,
+    /// Set once the broker has checked the run.
+    pub(crate) transfer: Option<Arc<dyn Transfer>>,
     names: SettingNames,
     /// Whether a return can be anywhere in the queue, so that each gap of a read may hide one.
     is_unordered: bool,
     moved: Arc<Mutex<MovedKeys>>,
     /// The moved messages whose originals may still be in the replayed queue.
     possible_leftovers: Arc<AtomicU64>,
-    /// By the last read of each queue.
-    causes: Arc<Mutex<BTreeMap<String, ReturnCauses>>>,
+    /// The causes and the leftovers that the last read of each queue has found.
+    found: Arc<Mutex<BTreeMap<String, (ReturnCauses, u64)>>>,
     words: BrokerWords,
 }
 
@@ -51,10 +53,11 @@ impl ReturnTracker {
             scan_limit,
             names,
             replayed_log: None,
+            transfer: None,
             is_unordered: false,
             moved: Arc::default(),
             possible_leftovers: Arc::default(),
-            causes: Arc::default(),
+            found: Arc::default(),
         }
     }
 
@@ -70,7 +73,8 @@ impl ReturnTracker {
         self.possible_leftovers.fetch_add(count, Ordering::Relaxed);
     }
 
-    pub(super) fn possible_leftovers(&self) -> u64 {
+    /// Those that the engine has counted as possible duplicates.
+    pub(crate) fn possible_leftovers(&self) -> u64 {
         self.possible_leftovers.load(Ordering::Relaxed)
     }
 
@@ -121,19 +125,22 @@ impl ReturnTracker {
         stop: &CancellationToken,
     ) -> Result<ReturnObservation, ScanError> {
         let observed = self.observe_all(queue, vec![self.counter(fence, earlier)], stop).await?.remove(0);
-        self.record_causes(queue.name(), &observed);
+        self.record(queue.name(), &observed);
         Ok(observed)
     }
 
-    pub(crate) fn record_causes(&self, queue: &str, observed: &ReturnObservation) {
-        let mut causes = self.causes.lock();
-        causes.insert(queue.to_owned(), observed.causes.clone());
+    pub(crate) fn record(&self, queue: &str, observed: &ReturnObservation) {
+        self.found.lock().insert(queue.to_owned(), (observed.causes.clone(), observed.leftovers));
+    }
+
+    pub(crate) fn found_leftovers(&self) -> u64 {
+        self.found.lock().values().map(|(_, leftovers)| leftovers).sum()
     }
 
     /// Why the returns that the last reads have found have failed.
     pub(crate) fn causes(&self) -> ReturnCauses {
         let mut all = ReturnCauses::default();
-        for causes in self.causes.lock().values() {
+        for (causes, _) in self.found.lock().values() {
             all.merge(causes.clone());
         }
         all
@@ -162,12 +169,16 @@ impl ReturnTracker {
         Ok(scan.visitor.iter().map(|counter| counter.observation(gap.clone())).collect())
     }
 
-    pub(crate) fn counter(&self, fence: RunFence, mut earlier: EarlierMessages) -> ReturnCounter {
+    pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
+        let watch = self.transfer.as_ref().and_then(|transfer| transfer.exits());
+        let has_crashed = watch.is_some_and(|watch| watch.may_have_leftovers());
         // A leftover equals a moved message, but has not failed again.
-        if earlier.were_read {
-            earlier.count = earlier.count.saturating_add(self.possible_leftovers());
+        let expects_leftovers = earlier.were_read && (has_crashed || self.possible_leftovers() > 0);
+        let mut counter = ReturnCounter::new(self.criteria.clone(), &self.moved(), fence, earlier);
+        if expects_leftovers {
+            counter.expect_leftovers();
         }
-        ReturnCounter::new(self.criteria.clone(), &self.moved(), fence, earlier)
+        counter
     }
 }
 

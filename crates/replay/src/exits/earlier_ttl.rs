@@ -73,7 +73,7 @@ impl EarlierTtls {
     }
 }
 
-fn dropping_ttl(exit: &TargetExit) -> Option<Duration> {
+pub(super) fn dropping_ttl(exit: &TargetExit) -> Option<Duration> {
     match exit.effect {
         ExitEffect::NeedsPace(PaceRule::Expiring { ttl, .. }) => Some(ttl),
         _ => None,

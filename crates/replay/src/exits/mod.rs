@@ -21,6 +21,7 @@ mod queue_exits;
 mod reached;
 pub mod remedy;
 mod replay_exchange;
+mod shortened_ttl;
 mod stall;
 #[cfg(test)]
 mod tests;

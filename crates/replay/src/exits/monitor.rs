@@ -12,6 +12,7 @@ use super::job_time::{JobTimes, LateCount};
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
 use super::planned::ROUTE_CHANGED_CHECK;
+use super::shortened_ttl::ShortenedTtls;
 use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
 use super::{ExitEffect, ExitQuery, RunDepth, TargetExit, TargetExits, TargetUse, list_exits};
@@ -99,6 +100,8 @@ pub struct TargetMonitor {
     jobs: BTreeMap<String, JobTimes>,
     counters: BTreeMap<String, DeliveryCounters>,
     earlier_ttls: EarlierTtls,
+    shortened_ttls: ShortenedTtls,
+    may_have_leftovers: bool,
     unverified: UnverifiedExits,
 }
 
@@ -119,6 +122,8 @@ impl TargetMonitor {
             jobs: BTreeMap::new(),
             counters: BTreeMap::new(),
             earlier_ttls: EarlierTtls::default(),
+            shortened_ttls: ShortenedTtls::default(),
+            may_have_leftovers: false,
             unverified: UnverifiedExits::default(),
         }
     }
@@ -186,7 +191,7 @@ impl TargetMonitor {
             self.record_exits();
         }
         self.vhost = vhost;
-        self.read_at = now;
+        let previous_read = std::mem::replace(&mut self.read_at, now);
         let before = std::mem::take(&mut self.exits);
         self.exits = self.exits_in(&self.vhost);
         self.earlier_ttls.record_change(&before, &self.exits);
@@ -194,6 +199,10 @@ impl TargetMonitor {
         if !self.has_moved {
             return;
         }
+        self.shortened_ttls.record_change(&before, &self.exits, previous_read);
+        self.may_have_leftovers |= self
+            .classic_replayed_queue()
+            .is_some_and(|queue| self.vhost.observed.outages.contains_key(queue));
         for deleted in before.targets.iter().filter(|name| self.vhost.queue(name).is_none()) {
             self.unverified.add(format!("{deleted:?} was deleted during the replay"));
         }
@@ -220,7 +229,18 @@ impl TargetMonitor {
         self.has_moved
     }
 
+    /// Whether the replayed queue may have crashed since the first move. A classic queue then forgets the
+    /// acknowledgements that it had not written, however old they are.
+    pub fn may_have_leftovers(&self) -> bool {
+        self.may_have_leftovers
+    }
+
+    fn classic_replayed_queue(&self) -> Option<&String> {
+        self.query.replayed_queue.as_ref().filter(|queue| !self.vhost.is_quorum_queue(queue))
+    }
+
     pub fn on_read_failed(&mut self, now: Duration) {
+        self.may_have_leftovers |= self.has_moved && self.classic_replayed_queue().is_some();
         if self.has_moved
             && self.query.target_use == TargetUse::Consumption
             && now >= self.read_at + MAX_UNREAD_TIME
@@ -230,8 +250,9 @@ impl TargetMonitor {
     }
 
     fn record_exits(&mut self) {
-        if let Some(loss) = &self.exits.outages.loss {
-            self.unverified.dropped.get_or_insert_with(|| loss.clone());
+        if self.unverified.dropped.is_none() {
+            let expired = || self.shortened_ttls.describe_loss(self.read_at);
+            self.unverified.dropped = self.exits.outages.loss.clone().or_else(expired);
         }
         for exit in &self.exits.exits {
             match &exit.effect {
@@ -272,6 +293,7 @@ impl TargetMonitor {
             let handled = self.vhost.statistics.get(queue).and_then(|statistics| statistics.handled);
             self.departures.entry(queue.clone()).or_default().record(depth.ready, handled, now);
         }
+        self.shortened_ttls.on_check(&self.departures, &self.vhost, now);
         if let Some(exit) = self.exits.dropping() {
             return TargetPermit::Unsafe(exit.refusal());
         }

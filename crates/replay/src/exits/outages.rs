@@ -15,6 +15,8 @@ pub struct RouteOutages {
     pub hold: Option<String>,
     /// What may have happened to the messages that have already moved, as a clause.
     pub(super) loss: Option<String>,
+    /// The first queue of the run that is down, including the replayed one.
+    first_down: Option<(String, QueueOutage)>,
 }
 
 impl RouteOutages {
@@ -33,9 +35,13 @@ impl RouteOutages {
         );
         // The broker refuses a publish if one of its queues is down, although the others have got it.
         let reached: BTreeSet<_> = reached.receivers.union(&reached.copies).collect();
-        let for_target = first_down(vhost, reached)
+        let for_target = first_down(vhost, reached.iter().copied())
             .map(|(queue, outage)| format!("the queue {queue:?} takes no messages, because {outage}"));
+        let used = query.replayed_queue.iter().chain(reached).chain(&query.failure_queues);
         Self {
+            first_down: first_down(vhost, used.chain(&listed.delay_queues))
+                .or(on_failure_route)
+                .map(|(queue, outage)| (queue.clone(), outage.clone())),
             hold: for_target.or(for_failures),
             loss: on_failure_route.map(|(queue, outage)| {
                 format!(
@@ -43,6 +49,17 @@ impl RouteOutages {
                     outage.name_nodes()
                 )
             }),
+        }
+    }
+
+    /// Adds the stopped nodes to the reason for a wait. `None` if all nodes run, or the reason names them already.
+    pub fn explain(&self, wait: Option<&str>) -> Option<String> {
+        let (queue, outage) = self.first_down.as_ref()?;
+        let cause = format!("the queue {queue:?} is unavailable, because {outage}");
+        match wait {
+            Some(wait) if wait.contains(&outage.name_nodes()) => None,
+            Some(wait) => Some(format!("{wait}; {cause}")),
+            None => Some(cause),
         }
     }
 }

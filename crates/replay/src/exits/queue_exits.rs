@@ -302,6 +302,7 @@ impl QueueExits<'_> {
                 );
             }
             Some(_) => {}
+            None if self.vhost.observed.outages.contains_key(name) => {}
             None => {
                 let cause =
                     format!("the broker does not report whether the consumers of {name:?} acknowledge");

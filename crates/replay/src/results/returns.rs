@@ -134,6 +134,8 @@ pub struct ReturnObservation {
     pub publishes: HashSet<u64>,
     /// Dead letters that resemble moved messages. They can pause a run, but don't prove that it has failed.
     pub suspected: u64,
+    /// Dead letters that may be the originals of moved messages.
+    pub leftovers: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
     unidentified: u64,
     with_other_id: u64,
@@ -148,6 +150,7 @@ impl ReturnObservation {
             causes: ReturnCauses::default(),
             publishes: HashSet::new(),
             suspected: 0,
+            leftovers: 0,
             unidentified: 0,
             with_other_id: 0,
             remembered: 0,
@@ -196,6 +199,8 @@ pub struct ReturnCounter {
     with_other_id: u64,
     /// The number of moved messages that the worker remembers.
     remembered: u64,
+    /// `None` unless the queue may have brought back the originals of moved messages.
+    leftovers: Option<u64>,
 }
 
 impl ReturnCounter {
@@ -231,7 +236,14 @@ impl ReturnCounter {
             unidentified: Default::default(),
             with_other_id: Default::default(),
             remembered,
+            leftovers: None,
         }
+    }
+
+    /// For a queue that may have brought back the originals of any moved messages.
+    #[doc(hidden)]
+    pub fn expect_leftovers(&mut self) {
+        self.leftovers = Some(0);
     }
 
     /// The result so far. `gap` is why the read may have missed returns.
@@ -243,6 +255,7 @@ impl ReturnCounter {
             causes: self.causes.clone(),
             publishes: self.publishes.clone(),
             suspected,
+            leftovers: self.leftovers.unwrap_or_default(),
             unidentified,
             with_other_id,
             remembered,
@@ -288,9 +301,32 @@ impl ReturnCounter {
         }
     }
 
+    /// A leftover was delivered before, and has failed before the run. Without a time, it can also be a consumer's copy.
+    fn count_if_leftover(&mut self, letter: IdentifiedMessage<'_>) -> bool {
+        let IdentifiedMessage { message, key, .. } = letter;
+        let Some(leftovers) = &mut self.leftovers else { return false };
+        let ReturnCriteria { request, frameworks, .. } = &self.criteria;
+        if !message.redelivered
+            || !self.missing.contains_key(&key)
+            || was_moved_by(message, request, self.fence)
+        {
+            return false;
+        }
+        let failed_at = frameworks.recorded_time(message);
+        if failed_at.is_some_and(|time| time > self.fence.time / 1_000) {
+            return false;
+        }
+        *leftovers += 1;
+        self.unidentified += u64::from(failed_at.is_none());
+        true
+    }
+
     fn count(&mut self, letter: IdentifiedMessage<'_>) {
         if BrokerView::of(&letter.message.properties).is_identified_by_send() {
             return self.count_by_sent_id(letter);
+        }
+        if self.count_if_leftover(letter) {
+            return;
         }
         let IdentifiedMessage { message, key, has_id, has_replay_headers } = letter;
         let ReturnCriteria { request, queues, frameworks, may_drop_headers, earlier_records } =
@@ -462,6 +498,30 @@ mod tests {
     fn equal_message_counts_as_a_return_only_if_new_and_once_per_move() {
         assert_eq!(count(counter(&[("a", 5)], 1), &[message("a")]), (0, 1));
         assert_eq!(count(counter(&[("a", 4), ("a", 5)], 0), &[message("a"), message("a")]), (1, 1));
+    }
+
+    #[rstest::rstest]
+    #[case::failed_before_the_run(Some(1_700_000_000), true, (0, 1, 0))]
+    #[case::without_a_time(None, true, (0, 1, 1))]
+    #[case::failed_during_the_run(Some(1_800_000_009), true, (1, 0, 0))]
+    #[case::never_delivered(None, false, (1, 0, 0))]
+    fn original_that_a_crash_has_brought_back_is_no_return(
+        #[case] failed_at: Option<u64>,
+        #[case] redelivered: bool,
+        #[case] wanted: (u64, u64, u64),
+    ) {
+        let mut counter = counter(&[("a", 5)], 0);
+        counter.fence.time = 1_800_000_000_000;
+        counter.expect_leftovers();
+        let mut letter = Message { redelivered, ..message("a") };
+        letter.properties.headers = failed_at.map(|time| {
+            let death = [("queue", "jobs".into()), ("time", HeaderValue::Timestamp(time))];
+            let death = HeaderValue::Table(death.map(|(name, value)| (name.to_owned(), value)).into());
+            [("x-death".to_owned(), HeaderValue::Array(vec![death]))].into()
+        });
+        counter.add(letter);
+        let found = counter.observation(None);
+        assert_eq!((found.returned.at_least(), found.leftovers, found.unidentified), wanted);
     }
 
     #[test]

@@ -73,10 +73,15 @@ pub(super) async fn acquire_within(
                 tracing::debug!(queue = from.queue, "waiting for the lock of another reader");
                 sleep(RETRY_INTERVAL).await;
             }
-            Err(error @ BrokerError::InUse { .. }) => {
-                return Err(explain_stale_lock(from, management).await.unwrap_or(error));
+            Err(error) => {
+                return Err(match from.explain_by_cluster(management, error).await {
+                    error @ BrokerError::InUse { .. } => {
+                        explain_stale_lock(from, management).await.unwrap_or(error)
+                    }
+                    error => error,
+                });
             }
-            result => return result,
+            Ok(()) => return Ok(()),
         }
     }
 }

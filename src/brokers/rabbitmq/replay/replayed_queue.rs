@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::http::REQUEST_TIMEOUT;
-use crate::brokers::rabbitmq::{Endpoint, amqp};
+use crate::brokers::rabbitmq::{Endpoint, Management, amqp};
 
 /// A queue, and the settings for connecting to its broker.
 #[derive(Clone)]
@@ -23,6 +23,23 @@ pub struct ReplayedQueue {
 }
 
 impl ReplayedQueue {
+    /// A cluster without its majority drops new connections, and can neither declare nor delete a lock.
+    pub(super) async fn explain_by_cluster(
+        &self,
+        management: &Management,
+        error: BrokerError,
+    ) -> BrokerError {
+        if !matches!(
+            error,
+            BrokerError::InUse { .. } | BrokerError::Timeout { .. } | BrokerError::Unreachable { .. }
+        ) {
+            return error;
+        }
+        let Some(outage) = management.cluster_outage(&self.vhost).await else { return error };
+        let action = format!("read the queue {:?}", self.queue);
+        BrokerError::node_down(action, format!("the cluster has no majority, because {outage}"))
+    }
+
     /// Makes an AMQP call with the request timeout. `action` describes it in errors.
     pub(super) async fn call<T>(
         &self,

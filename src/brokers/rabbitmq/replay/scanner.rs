@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::TryFutureExt;
 use futures::future::BoxFuture;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
@@ -60,8 +61,9 @@ impl Scanner {
         options: OpenOptions<'_>,
     ) -> Result<Self, BrokerError> {
         let overview = management.overview().await?;
+        let opened = ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, options.purpose);
         let connection =
-            ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, options.purpose).await?;
+            opened.or_else(async |error| Err(from.explain_by_cluster(management, error).await)).await?;
         Self::over(Arc::new(connection), from, management, overview, options).await
     }
 

@@ -9,8 +9,8 @@ use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::engine::TargetObservation;
 use redrive_replay::exits::{
-    ExitQuery, OutgoingMessages, QueueDepths, QueueStatistics, RunDepth, TargetExits, TargetMonitor,
-    TargetPermit, UnverifiedExits, VhostState, list_exits,
+    ExitQuery, OutgoingMessages, QueueDepths, QueueStatistics, RouteOutages, RunDepth, TargetExits,
+    TargetMonitor, TargetPermit, UnverifiedExits, VhostState, list_exits,
 };
 use redrive_replay::message::Outgoing;
 use redrive_topology::observed::BrokerFacts;
@@ -184,17 +184,15 @@ impl TargetWatch {
         }
     }
 
-    /// Keeps reading until the watch is dropped. Moved messages can also fail while the run makes no checks, because it
-    /// is paused or waits for a connection.
+    /// Keeps reading until the watch is dropped. Nodes can stop, and moved messages can fail, while the run makes no
+    /// checks because it is paused or waits for a connection.
     pub(super) fn read_between_checks(&self) {
         let watched = Arc::downgrade(&self.0);
         let read = async move {
             loop {
                 sleep(UNCHECKED_INTERVAL).await;
                 let Some(watch) = watched.upgrade().map(Self) else { return };
-                if watch.monitor().has_moved() {
-                    watch.read_if_due();
-                }
+                watch.read_if_due();
             }
         };
         tokio::spawn(read.in_current_span());
@@ -240,6 +238,14 @@ impl ExitWatch for TargetWatch {
 
     fn unverified(&self) -> UnverifiedExits {
         self.monitor().unverified()
+    }
+
+    fn outages(&self) -> RouteOutages {
+        self.monitor().exits().outages.clone()
+    }
+
+    fn may_have_leftovers(&self) -> bool {
+        self.monitor().may_have_leftovers()
     }
 
     fn add(&self, message: &Outgoing) {

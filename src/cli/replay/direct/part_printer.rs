@@ -113,7 +113,8 @@ impl PartObserver for PartPrinter<'_> {
         }
         if let Some(archive) = self.direct.parts[index].kept_archive() {
             let file = archive.to_string_lossy();
-            if summary.returned.is_some_and(|count| count > 0) {
+            let has_returns = summary.returned.is_some_and(|count| count > 0);
+            if has_returns {
                 print(&format!(
                     "The originals are in {}.\nThe {} that failed again are already back: a restore would duplicate them.\n",
                     text::clean(&file),
@@ -127,6 +128,9 @@ impl PartObserver for PartPrinter<'_> {
             let restore =
                 self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);
             print(&match shown.length {
+                _ if has_returns => {
+                    format!("If {} were lost, only that file has them. To restore all:\n", words.messages)
+                }
                 TextLength::Brief => "To restore the originals:\n".to_owned(),
                 TextLength::Short | TextLength::Whole => format!(
                     "The originals are in {}. To put them back into the {}:\n",

@@ -1,4 +1,4 @@
-//! Nodes stop, or the vhost can't be read.
+//! Nodes stop, the vhost can't be read, or its settings change between two reads.
 
 use redrive_topology::outage::QueueOutage;
 
@@ -90,4 +90,49 @@ fn refusal_proves_no_delivery_only_for_one_running_queue_with_a_limit() {
         replays.map(|replay| replay.monitor().exits().refuses_without_delivery),
         [true, false, false, false]
     );
+}
+
+#[rstest]
+#[case::silent(
+    None,
+    Some(r#"the queue "dead" is unavailable, because its node "rabbit@c" is down: start that node"#)
+)]
+#[case::other_reason(
+    Some("it is in use"),
+    Some(r#"it is in use; the queue "dead" is unavailable, because its node "rabbit@c" is down: start that node"#)
+)]
+#[case::already_named(Some(r#"the lock is on the node "rabbit@c""#), None)]
+fn any_wait_names_a_stopped_node_once(#[case] wait: Option<&str>, #[case] wanted: Option<&str>) {
+    assert_eq!(at_least_once().down("dead").monitor().exits().outages.explain(wait).as_deref(), wanted);
+    assert_eq!(at_least_once().monitor().exits().outages.explain(wait), None);
+}
+
+#[rstest]
+#[case::classic(json!({}), true)]
+#[case::quorum(json!({"quorum": true}), false)]
+fn only_a_classic_queue_forgets_old_acknowledgements_in_a_crash(#[case] dlq: Value, #[case] wanted: bool) {
+    let replay = Replay::ordinary(json!({})).queue("dead", dlq);
+    let mut monitor = replay.monitor();
+    monitor.permit(&depths(&[]), MOVED, Duration::ZERO);
+    assert!(!monitor.may_have_leftovers());
+    monitor.replace_vhost(replay.down("dead").vhost(), Duration::ZERO);
+    assert_eq!(monitor.may_have_leftovers(), wanted);
+}
+
+#[rstest]
+#[case::taken_in_time(5, false)]
+#[case::taken_too_late(31, true)]
+fn copies_that_meet_a_new_ttl_may_be_lost_unless_they_leave_in_time(
+    #[case] emptied_at: u64,
+    #[case] may_be_lost: bool,
+) {
+    let with_ttl = Replay::to(json!({"x-message-ttl": 30_000})).consumed(1.0);
+    let mut monitor = Replay::to(json!({})).consumed(1.0).monitor();
+    monitor.permit(&depths(&[]), MOVED, Duration::ZERO);
+    monitor.replace_vhost(with_ttl.vhost(), Duration::from_secs(2));
+    monitor.permit(&depths(&[("work", 9)]), MOVED, Duration::from_secs(2));
+    monitor.permit(&depths(&[("work", 0)]), MOVED, Duration::from_secs(emptied_at));
+    monitor.replace_vhost(with_ttl.vhost(), Duration::from_secs(40));
+    let loss = r#""work" began to drop messages after 30s"#;
+    assert_eq!(monitor.unverified().dropped.as_deref(), may_be_lost.then_some(loss));
 }

@@ -10,17 +10,14 @@ use super::position::QueuePosition;
 /// The counter includes a delivery after this time, even if two collections are missed.
 const MAX_COUNTER_DELAY: Duration = Duration::from_secs(15);
 
-/// Consumers that take every message within this time leave nothing to lose, so no result waits for the counter.
-const SHORT_BACKLOG: Duration = Duration::from_secs(2);
-
 #[derive(Debug, Default)]
 pub(super) struct DeliveryCheck {
     last_depth: u64,
     /// Whether the first sample is from before the first move.
     has_seen_start: bool,
     first_time: Option<Duration>,
-    ready_since: Option<Duration>,
-    has_had_backlog: bool,
+    /// Consumers that take each message immediately leave nothing to lose, so no result waits for the counter.
+    may_have_had_backlog: bool,
     counter: u64,
     /// The increases of the counter, and the messages that consumers held before the first move.
     delivered: u64,
@@ -45,13 +42,13 @@ impl DeliveryCheck {
 
     /// Whether the counter may still explain the messages that had left by this time.
     pub(super) fn awaits_counter(&self, time: Duration) -> bool {
-        self.has_had_backlog && self.awaited.front().is_some_and(|(since, _)| *since <= time)
+        self.may_have_had_backlog && self.awaited.front().is_some_and(|(since, _)| *since <= time)
     }
 
     pub(super) fn record(&mut self, moved: u64, position: &QueuePosition, now: Duration) {
         self.moved.record(moved, now);
-        self.ready_since = (position.ready > 0).then(|| self.ready_since.unwrap_or(now));
-        self.has_had_backlog |= self.ready_since.is_some_and(|since| now >= since + SHORT_BACKLOG);
+        // Late counts can miss a backlog.
+        self.may_have_had_backlog |= position.ready > 0 || !position.delay.is_zero();
         let decrease =
             std::mem::replace(&mut self.last_depth, position.depth()).saturating_sub(position.depth());
         let Some(counter) = position.deliveries else { return self.awaited.clear() };

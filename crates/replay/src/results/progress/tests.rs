@@ -188,6 +188,7 @@ fn healthy_consumer_delays_the_result_only_until_its_backlog_is_counted(
 
 #[rstest]
 #[case::purged(|second| (moved_during(1..20, second), 0, 0))]
+#[case::purged_immediately(|second| (moved_during(1..2, second), 0, 0))]
 #[case::expired_one_by_one(|second: u64| (moved_during(1..25, second).min(25_u64.saturating_sub(second)), 0, 0))]
 #[case::dropped_from_the_head(|second| (moved_during(1..20, second).min(3), 0, if second < 20 { 0 } else { 3 }))]
 #[case::purged_after_much_traffic(|second: u64| (if second < 60 { 900 } else { 0 }, 0, 15 * second.min(60)))]

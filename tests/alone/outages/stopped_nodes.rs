@@ -82,7 +82,7 @@ async fn stopped_node_on_the_failure_route_pauses_a_replay_and_appears_in_its_re
     };
     world.until_replay("r", "names the node", names_node).await;
     trio.start_again(3).await;
-    world.edit_replay("r", json!({"pace": {"batch": 100, "pauseBetweenBatches": "0s"}})).await;
+    world.edit_replay("r", json!({"pace": {"batch": 100, "pauseBetweenBatches": "1ms"}})).await;
 
     let ended = world.until_phase("r", "CompletedWithFailures").await;
     let text = text_of(&ended, "Succeeded");

@@ -46,6 +46,8 @@ impl RateLimit {
         self.tokens = self.tokens.min(self.most(now));
         self.left = 0;
         self.resume = now;
+        // A pause has moved it into the future.
+        self.filled = now;
     }
 
     /// The pace in use.

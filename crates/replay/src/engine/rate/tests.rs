@@ -111,3 +111,14 @@ fn the_meter_shows_the_last_ten_seconds() {
     let shown = meter.per_second(3_290, Duration::from_secs(59));
     assert!((shown - 10.0).abs() < 0.1, "{shown}");
 }
+
+#[test]
+fn edit_ends_the_pause_that_has_begun() {
+    let mut limit = RateLimit::new(RunPace { pause: Duration::from_mins(10), ..pace(10, 1) }, Duration::ZERO);
+    assert!(limit.open_batch(Duration::ZERO) && limit.take(Duration::ZERO));
+
+    let now = Duration::from_secs(5);
+    limit.edit(pace(10, 1), now);
+
+    assert!(limit.due(now) < Duration::from_secs(6), "{:?}", limit.due(now));
+}

@@ -28,8 +28,7 @@ balancer_servers() { # balancer_servers amqp|http NODE...
 }
 
 # Each AMQP connection and each HTTP request goes to the next node. The exception is the declaration of a queue: its
-# node becomes the leader, and is chosen by the queue's name. Users and their permissions are written to one node,
-# because another may not know a new user yet.
+# node becomes the leader, and is chosen by the queue's name.
 # shellcheck disable=SC2086
 balancer_configuration() { # balancer_configuration NGINX_PREFIX
     cat <<CONF
@@ -63,7 +62,6 @@ http {
         "~^PUT /api/queues/[^/]+/.*(dlq|dead)" dead;
         "~^PUT /api/queues/[^/]+/.*retry" retry;
         "~^PUT /api/queues/" work;
-        "~^PUT /api/(users|permissions)/" work;
         default all;
     }
     server {

@@ -24,7 +24,7 @@ use redrive::topology::model::{
     ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType,
 };
 pub use redrive_testkit::patience::PATIENCE;
-use redrive_testkit::{leaders, patience};
+use redrive_testkit::{patience, three_nodes};
 use reqwest::Url;
 use serde_json::{Value, json};
 
@@ -46,6 +46,10 @@ pub enum Version {
 }
 
 impl Version {
+    async fn await_declarations(self) {
+        three_nodes::await_declarations(&self.endpoint().management.to_string()).await;
+    }
+
     /// The series' name in `hack/dev`.
     pub fn series(self) -> &'static str {
         match self {
@@ -186,6 +190,9 @@ async fn raw(
         request = request.json(&body);
     }
     let response = request.send().await.unwrap();
+    if method != "GET" {
+        version.await_declarations().await;
+    }
     (response.status().as_u16(), response.text().await.unwrap())
 }
 
@@ -222,12 +229,13 @@ impl Vhost {
     pub async fn queue<const N: usize>(&self, name: &str, kind: QueueType, arguments: [(&str, Arg); N]) {
         let queue = Queue { name: name.to_owned(), kind, arguments: args(arguments) };
         self.management.put_queue(&self.name, &queue).await.unwrap();
+        self.version.await_declarations().await;
     }
 
     /// On three nodes, fails unless these queues have their leaders on different nodes.
     pub async fn assert_spread(&self, work_queue: &str, dlq: &str) {
         let address = self.version.endpoint().management.to_string();
-        leaders::assert_spread(&address, &self.name, &[&[work_queue], &[dlq]]).await;
+        three_nodes::assert_spread(&address, &self.name, &[&[work_queue], &[dlq]]).await;
     }
 
     /// Declares a quorum queue that dead-letters at least once.
@@ -240,6 +248,7 @@ impl Vhost {
         ]));
         let queue = Queue { name: name.to_owned(), kind: QueueType::Quorum, arguments };
         self.management.put_queue(&self.name, &queue).await.unwrap();
+        self.version.await_declarations().await;
     }
 
     /// Declares an exchange that clients can publish to.
@@ -267,6 +276,7 @@ impl Vhost {
         let exchange =
             Exchange { name: name.to_owned(), kind: kind.to_owned(), internal, arguments: args(arguments) };
         self.management.put_exchange(&self.name, &exchange).await.unwrap();
+        self.version.await_declarations().await;
     }
 
     /// Binds a queue.
@@ -305,6 +315,7 @@ impl Vhost {
             arguments: args(arguments),
         };
         self.management.bind(&self.name, &binding).await.unwrap();
+        self.version.await_declarations().await;
     }
 
     /// Writes a policy of priority 10.
@@ -323,6 +334,7 @@ impl Vhost {
             definition: args(definition),
         };
         self.management.put_policy(&self.name, &policy).await.unwrap();
+        self.version.await_declarations().await;
     }
 
     /// Publishes a persistent message, mandatory and confirmed.

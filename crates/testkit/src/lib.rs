@@ -17,8 +17,6 @@ pub mod interrupt;
 #[cfg(feature = "io")]
 pub mod kafka;
 pub mod lab;
-#[cfg(feature = "io")]
-pub mod leaders;
 #[cfg(feature = "nats")]
 pub mod nats;
 #[cfg(feature = "io")]
@@ -35,6 +33,8 @@ pub mod sqs;
 pub mod terminal;
 #[cfg(feature = "io")]
 pub mod test_cluster;
+#[cfg(feature = "io")]
+pub mod three_nodes;
 #[cfg(feature = "io")]
 pub mod tls_listener;
 pub mod ways;

@@ -61,11 +61,16 @@ impl Broker {
         let path: Vec<String> =
             path.iter().map(|name| utf8_percent_encode(name, NON_ALPHANUMERIC).to_string()).collect();
         let url = format!("http://{}/api/{}{query}", self.address, path.join("/"));
+        let is_declaration =
+            method != Method::GET && path.last().is_none_or(|last| last != "publish" && last != "get");
         let mut request = self.http.request(method, url).basic_auth(&self.user, Some(&self.password));
         if !body.is_null() {
             request = request.json(&body);
         }
         let answer = request.send().await.unwrap();
+        if is_declaration {
+            redrive_testkit::three_nodes::await_declarations(&self.address).await;
+        }
         let status = answer.status();
         (status, serde_json::from_slice(&answer.bytes().await.unwrap()).unwrap_or_default())
     }

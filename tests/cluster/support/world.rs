@@ -13,7 +13,7 @@ use kube::{Api, Client, ResourceExt};
 use redrive::api::RetryPipeline;
 use redrive::controller::{self, OperatorProcess, OperatorSettings, ShutdownResult};
 use redrive::ops::metrics::Metrics;
-use redrive_testkit::leaders;
+use redrive_testkit::three_nodes;
 use serde_json::{Value, json};
 pub(crate) use status::{condition, describe, inventory, is_ready, message, verdict};
 use tokio::task::JoinHandle;
@@ -210,7 +210,8 @@ impl World {
         let (work, rest): (Vec<_>, Vec<_>) =
             queues.partition(|name| *name == pipeline.spec.source.queue.name);
         let (retry, dead): (Vec<_>, Vec<_>) = rest.into_iter().partition(|name| name.contains(".retry"));
-        leaders::assert_spread(&self.broker.address, pipeline.spec.vhost(), &[&work, &retry, &dead]).await;
+        three_nodes::assert_spread(&self.broker.address, pipeline.spec.vhost(), &[&work, &retry, &dead])
+            .await;
     }
 
     /// Changes a pipeline by a merge patch.

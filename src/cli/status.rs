@@ -40,7 +40,7 @@ what each stream can lose, and the consumers without a dead-letter queue.
 Exit codes:
   0  the list is printed
   1  an error
-  2  with --broker: some vhosts, topics or streams could not be read
+  2  with --broker: some vhosts, queues, topics or streams could not be read
 
 Examples:
   redrive status --broker amqp://ann@localhost/shop

@@ -147,7 +147,8 @@ async fn until_statistics_are_complete(leader: &Endpoint, vhost: &str) {
     .await;
 }
 
-async fn compare_nodes([first, others @ ..]: &[Endpoint; 3], vhost: &str) -> Result<(), String> {
+async fn compare_nodes(nodes: &[Endpoint; 3], vhost: &str) -> Result<(), String> {
+    let [first, others @ ..] = nodes;
     let read = async |endpoint| read_everything(endpoint, vhost).await.map_err(|error| error.to_string());
     let expected = read(first).await?;
     let mut differences = String::new();

@@ -86,7 +86,7 @@ pub(crate) fn is_record_error_text(header: &str) -> bool {
 }
 
 /// Quarkus adds these headers to a record that it can't deserialize. While they exist, its dead letters take the key and
-/// the value from them (`KafkaDeadLetterSerializationHandler.java`), whatever the record has.
+/// the value from them (`KafkaDeadLetterSerializationHandler.java`), and not from the record.
 pub(crate) fn is_deserialization_header(header: &str) -> bool {
     header.starts_with("deserialization-failure-")
 }

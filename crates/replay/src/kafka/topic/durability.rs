@@ -45,17 +45,21 @@ impl TopicDurability {
         }
     }
 
+    fn check_in_sync(&self) -> Option<PreflightFinding> {
+        let in_sync = self.in_sync?;
+        let needed = self.min_in_sync.filter(|needed| in_sync < *needed)?;
+        let message = format!(
+            "{:?} takes no records, because only {in_sync} of the {needed} required replicas are in sync: start the \
+             brokers that are down",
+            self.topic
+        );
+        Some(PreflightFinding::error("TooFewReplicasInSync", message))
+    }
+
     /// Whether this topic of Redrive is less durable than a dead-letter topic, or has lost too many replicas for a write.
     pub fn compare(&self, dead_letters: &Self) -> Option<PreflightFinding> {
-        if let (Some(in_sync), Some(needed)) = (self.in_sync, self.min_in_sync)
-            && in_sync < needed
-        {
-            let message = format!(
-                "{:?} takes no records, because only {in_sync} of the {needed} required replicas are in sync: start the \
-                 brokers that are down",
-                self.topic
-            );
-            return Some(PreflightFinding::error("TooFewReplicasInSync", message));
+        if let Some(finding) = self.check_in_sync() {
+            return Some(finding);
         }
         let mut remedies = Vec::new();
         if self.replicas < dead_letters.replicas {
@@ -69,7 +73,8 @@ impl TopicDurability {
         if self.allows_unclean_election == Some(true) && dead_letters.allows_unclean_election == Some(false) {
             remedies.push(format!("set its {UNCLEAN_ELECTION_CONFIG} to false"));
         }
-        let (own, other) = (&self.topic, &dead_letters.topic);
+        let own = &self.topic;
+        let other = &dead_letters.topic;
         if !remedies.is_empty() {
             let message = format!(
                 "{own:?} is less durable than the dead-letter topic {other:?}: {}",
@@ -88,6 +93,9 @@ impl TopicDurability {
 
     /// As [`Self::compare`], for a topic that serves all dead-letter topics. The user may not see each of them.
     pub fn compare_with_all(&self, visible: &[Self]) -> Option<PreflightFinding> {
+        if let Some(finding) = self.check_in_sync() {
+            return Some(finding);
+        }
         if visible.is_empty() && self.replicas < USUAL_REPLICAS {
             let message = format!(
                 "{:?} has fewer than {USUAL_REPLICAS} replicas, and its user sees no dead-letter topic to compare it with",
@@ -150,6 +158,7 @@ mod tests {
             ..TopicDurability::default()
         };
         assert_eq!(topic.compare(&topic).map(|finding| finding.check), wanted);
+        assert_eq!(topic.compare_with_all(&[]).map(|finding| finding.check), wanted);
     }
 
     #[rstest]

@@ -198,7 +198,10 @@ fn depth_is_the_lag_of_the_own_or_the_slowest_running_group() {
 #[case::retry_topic(&["mail"], (1, 1))]
 #[case::several(&["billing", "mail"], (0, 900))]
 #[case::no_reader(&["other"], (1, 7))]
-fn failed_group_is_followed_whatever_other_groups_do(#[case] failed: &[&str], #[case] wanted: (u64, u64)) {
+fn failed_group_is_followed_even_if_it_is_stopped_and_another_runs(
+    #[case] failed: &[&str],
+    #[case] wanted: (u64, u64),
+) {
     let groups = vec![
         group("mail", 0, 50),
         group("mail-retry-1000", 1, 1),

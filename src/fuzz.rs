@@ -6,9 +6,9 @@ use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use redrive_replay::selection::expression::Expression;
 use regex::Regex;
 
-use crate::api::duration::{Duration, PATTERN};
 use crate::brokers::rabbitmq;
 use crate::cli;
+use crate::resources::duration::{Duration, PATTERN};
 
 /// The target with the name of a directory in `tests/fuzz/seeds`.
 #[must_use]

@@ -12,7 +12,7 @@
 extern crate self as redrive;
 
 mod actions;
-pub mod api;
+
 mod brokers;
 pub mod cli;
 mod console;
@@ -26,8 +26,9 @@ mod kubernetes;
 pub mod ops;
 mod released;
 mod replay_worker;
+mod resources;
 
 #[doc(hidden)]
 pub use crate::released::broker;
 #[doc(inline)]
-pub use crate::released::{replay, topology};
+pub use crate::released::{api, replay, topology};

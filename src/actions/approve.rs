@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::cluster::{Connected, UNMAPPED_SUFFIX};
 use super::error::ActionError;
-use crate::api::{Approval, DlqReplay, OidcAccount, ReplayPlan, Severity};
+use crate::resources::{Approval, DlqReplay, OidcAccount, ReplayPlan, Severity};
 
 /// The maximum number of attempts to write an approval while other writers change the replay.
 const MAX_ATTEMPTS: u32 = 5;

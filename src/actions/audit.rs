@@ -1,9 +1,9 @@
 //! Reads the audit records of a replay, from the audit stream and from its status.
 
 use super::error::ActionError;
-use crate::api::{DlqReplay, ReplayProgress};
 use crate::brokers::interface::RecordStream;
 use crate::replay_worker::audit::{AuditRecord, read_stream, stored_records};
+use crate::resources::{DlqReplay, ReplayProgress};
 
 /// How complete the records of a replay are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,9 +13,9 @@ use super::cluster::Connected;
 use super::credentials;
 use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
-use crate::api::{CauseCount, DlqReplaySpec, ReplayPlan, RetryPipeline};
 use crate::brokers::interface::{Broker, DeadLetterQueue};
 use crate::replay_worker::survey::{SurveyCounter, scan_small_queue};
+use crate::resources::{CauseCount, DlqReplaySpec, ReplayPlan, RetryPipeline};
 
 /// How long the texts may delay a plan or a result before their read begins.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -7,8 +7,8 @@ use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use serde::Serialize;
 
 use super::retries::count_consumer_retries;
-use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError, CollectorCounts};
+use crate::resources::RetryPipeline;
 
 const MAX_LISTED_SEQUENCES: usize = 10;
 

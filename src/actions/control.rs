@@ -8,8 +8,8 @@ use serde_json::json;
 use super::cluster::Connected;
 use super::error::ActionError;
 use super::missing::explain_pipeline;
-use crate::api::annotations::{CHANGED_BY, TEST_NOW};
-use crate::api::{DlqReplay, RetryPipeline};
+use crate::resources::annotations::{CHANGED_BY, TEST_NOW};
+use crate::resources::{DlqReplay, RetryPipeline};
 
 /// A change to a replay that has not ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::cluster::Connected;
 use super::error::ActionError;
 use super::missing::explain_pipeline;
-use crate::api::{DlqReplay, DlqReplaySpec, InvalidRun, RetryPipeline, Selection};
+use crate::resources::{DlqReplay, DlqReplaySpec, InvalidRun, RetryPipeline, Selection};
 
 /// The longest name of a DlqReplay.
 const MAX_NAME: usize = 63;

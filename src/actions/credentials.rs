@@ -8,11 +8,11 @@ use kube::Api;
 
 use super::cluster::Connected;
 use super::error::{ActionError, chain};
-use crate::api::{Broker, RetryPipeline};
 use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError, external_id};
 use crate::kubernetes::cluster_id::default_cluster_id;
 use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_any_endpoint};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
+use crate::resources::{Broker, RetryPipeline};
 
 /// For code that only passes an endpoint on.
 pub(crate) type BrokerEndpoint = crate::brokers::endpoint::BrokerEndpoint;

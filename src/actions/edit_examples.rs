@@ -7,9 +7,9 @@ use redrive_replay::edit::json_difference::{compact, differences};
 use redrive_replay::edit::{EditFailure, EditPreview, MessageEdit};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, death, truncate};
-use redrive_replay::run::RunFence;
 use redrive_replay::selection::parsed::ParsedMessage;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer};
+use redrive_replay::settings::RunFence;
 use serde_json::value::RawValue;
 use tokio_util::sync::CancellationToken;
 
@@ -18,8 +18,8 @@ use super::credentials;
 use super::error::ActionError;
 use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
-use crate::api::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
 use crate::brokers::interface::MessageVisitor;
+use crate::resources::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
 
 const MAX_EXAMPLES: usize = 3;
 /// The maximum number of changes that are listed for one body.

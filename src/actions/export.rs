@@ -13,10 +13,10 @@ use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
 use redrive_replay::inspection::search::{SearchGaps, TextSearch};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::run::RunFence;
-use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::parsed::ParsedMessage;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use redrive_replay::settings::RunFence;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
 use tokio::task::spawn_blocking;
@@ -24,8 +24,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::error::ActionError;
 use super::readable_queue::ReadableQueue;
-use crate::api::{MAX_SELECTED_FINGERPRINTS, Selection};
 use crate::brokers::interface::{Broker, CoveredScan, MessageVisitor, ScanError};
+use crate::resources::{MAX_SELECTED_FINGERPRINTS, Selection};
 
 /// The maximum number of omitted headers that a summary names.
 const MAX_OMITTED: usize = 10;

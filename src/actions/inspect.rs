@@ -23,7 +23,7 @@ use redrive_replay::inspection::story::{CopyPlace, StoryEvidence};
 use redrive_replay::message::body::schema;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, death};
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
@@ -41,9 +41,9 @@ use super::retries::{
     unsearched_retries,
 };
 use super::story::add_copy;
-use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
 use crate::replay_worker::clock::epoch_millis;
+use crate::resources::timestamp;
 
 /// Bounds each count by cause id.
 const MAX_COUNTED_CAUSES: usize = 1_000;

@@ -5,8 +5,8 @@ use kube::ResourceExt;
 use super::cluster::Connected;
 use super::error::ActionError;
 use super::list;
-use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError};
+use crate::resources::RetryPipeline;
 
 /// The minimum similarity of a suggested name, from 0 to 1.
 const MIN_SIMILARITY: f64 = 0.6;

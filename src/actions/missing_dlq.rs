@@ -115,7 +115,7 @@ async fn has_consumers(broker: &dyn Broker, stream: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::RetryPipeline;
+    use crate::resources::RetryPipeline;
 
     #[rstest::rstest]
     #[case("ORDERS_EU/billing", "orders-eu-billing.yaml")]

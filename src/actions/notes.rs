@@ -8,8 +8,8 @@ use sha2::{Digest, Sha256};
 use super::cluster::Connected;
 use super::error::ActionError;
 use super::patch_parameters;
-use crate::api::RetryPipeline;
-use crate::api::cause_notes::{
+use crate::resources::RetryPipeline;
+use crate::resources::cause_notes::{
     CauseNote, CauseNoteSet, CauseNoteSetSpec, MAX_NOTE_OWNER, MAX_NOTE_TEXT, MAX_NOTES,
 };
 

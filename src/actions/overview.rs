@@ -24,8 +24,8 @@ pub(crate) use self::monitor::{ClusterQuery, OverviewMonitor};
 pub(crate) use self::rows::{
     CauseLine, CauseList, DataAge, DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow,
 };
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, QueueDepth, RetryPipeline};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, QueueDepth, RetryPipeline};
 
 /// Keeps the replays that have not ended. Replays that await approval come first.
 pub(crate) fn retain_open(replays: &mut Vec<DlqReplay>) {

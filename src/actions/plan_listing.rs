@@ -13,8 +13,8 @@ use super::credentials;
 use super::error::ActionError;
 use super::port_forward::ReachedBroker;
 use super::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::api::{DlqReplay, InvalidRun, RetryPipeline};
 use crate::brokers::interface::{MessageVisitor, ScanError};
+use crate::resources::{DlqReplay, InvalidRun, RetryPipeline};
 
 /// How long the list may delay a prompt while another reader has the queue.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);

@@ -19,11 +19,11 @@ use tokio_util::sync::CancellationToken;
 use super::cluster::Connected;
 use super::error::ActionError;
 use super::leased_read::permit_read;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, MessageKey, MissingSettings, PolicyNeed, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::{
     Broker, BrokerError, DeadLetterQueue, LockPolicy, OpenOptions, QueueLock, ScanError,
 };
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, MessageKey, MissingSettings, PolicyNeed, ReplayFrom, RetryPipeline};
 
 /// How long a reader waits for the lock before it reports the wait.
 const SILENT_WAIT: Duration = Duration::from_secs(2);

@@ -2,7 +2,7 @@
 
 use redrive_replay::words::{BrokerWords, capitalized};
 
-use crate::api::{DlqReplay, ReplayPlan, ReplaySummary};
+use crate::resources::{DlqReplay, ReplayPlan, ReplaySummary};
 
 /// A number of messages with its label.
 pub(crate) struct ResultFigure {

@@ -19,8 +19,8 @@ pub(crate) use self::messages::{CheckedExport, ExportMessages};
 use self::messages::{LoggedLines, RestoreTotals};
 use self::progress::RestoreProgress;
 use self::room::RestoreTarget;
-use crate::api::AcceptedLoss;
 use crate::brokers::interface::{Broker, QueueLock, QueueWriteError, QueueWriter, ReopenOutcome};
+use crate::resources::AcceptedLoss;
 
 const CONNECTION_NAME: &str = "redrive restore";
 

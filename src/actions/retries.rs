@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrive_replay::inspection::fill_level::FillLevel;
 
 pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues, count_consumer_retries};
-use crate::api::{QueueRole, RetryMode, RetryPipeline};
+use crate::resources::{QueueRole, RetryMode, RetryPipeline};
 
 /// Why the number of retrying messages is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

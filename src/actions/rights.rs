@@ -8,7 +8,7 @@ use kube::{Api, Resource};
 
 use super::cluster::Connected;
 use super::error::ActionError;
-use crate::api::DlqReplay;
+use crate::resources::DlqReplay;
 
 /// Whether the user has a verb on the replays of the namespace, or on the one with this name.
 pub(crate) async fn is_permitted(

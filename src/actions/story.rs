@@ -28,8 +28,8 @@ pub(crate) use self::files::default_directories;
 use super::cluster::Connected;
 use super::readable_queue::ReadableQueue;
 use super::retries::unsearched_retries;
-use crate::api::MessageKey;
 use crate::brokers::interface::{Broker, RecordStream};
+use crate::resources::MessageKey;
 
 /// The time for each place.
 const TIME_LIMIT: Duration = Duration::from_secs(20);
@@ -158,8 +158,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::api::RetryPipeline;
     use crate::brokers::memory::MemoryBroker;
+    use crate::resources::RetryPipeline;
 
     #[tokio::test]
     async fn unreached_cluster_is_named_as_not_searched() {

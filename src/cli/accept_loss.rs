@@ -1,6 +1,6 @@
 //! The flag `--accept-loss` of replays and restores.
 
-use crate::api::AcceptedLoss;
+use crate::resources::AcceptedLoss;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub(super) enum ExitArgument {

@@ -15,8 +15,8 @@ use super::{CommandError, print};
 use crate::actions::approve::{self, PendingApproval};
 use crate::actions::cause_rows::read_pipeline_causes;
 use crate::actions::cluster::Connected;
-use crate::api::{DlqReplaySpec, ReplayOperation};
 use crate::brokers::interface::Capabilities;
+use crate::resources::{DlqReplaySpec, ReplayOperation};
 
 const AFTER_HELP: &str = "\
 The approval is valid only for this plan and for at most --max-messages

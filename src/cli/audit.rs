@@ -12,9 +12,9 @@ use crate::actions::cluster::Connected;
 use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
 use crate::actions::story::AuditStreamGap;
-use crate::api::DlqReplay;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::audit_address::AuditAddress;
+use crate::resources::DlqReplay;
 
 const AFTER_HELP: &str = "\
 Prints the records, oldest first, and warns if some are missing. They are in the

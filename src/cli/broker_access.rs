@@ -24,12 +24,12 @@ use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::{credentials, input_file};
-use crate::api::{Broker, KafkaBroker, NatsBroker, RetryPipeline, SqsBroker};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::nats_url::NatsUrl;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::brokers::rabbitmq::connection::EndpointParts;
+use crate::resources::{Broker, KafkaBroker, NatsBroker, RetryPipeline, SqsBroker};
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";

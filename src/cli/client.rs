@@ -16,7 +16,7 @@ use super::input_files::InputFiles;
 use super::manifest::Manifests;
 use super::output::OutputFormat;
 use super::{CommandError, CommandOutcome, fail};
-use crate::api::{Ownership, RetryMode, RetryPipelineSpec};
+use crate::resources::{Ownership, RetryMode, RetryPipelineSpec};
 
 const AFTER_HELP: &str = concat!(
     "\

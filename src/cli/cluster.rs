@@ -12,9 +12,9 @@ use super::escape::lines;
 use crate::actions::cluster::Connected;
 use crate::actions::error::{API_SERVER, ActionError, chain};
 use crate::actions::missing;
-use crate::api::RetryPipeline;
 use crate::brokers::interface::Capabilities;
 use crate::ops::kubernetes::{self, apply_no_proxy};
+use crate::resources::RetryPipeline;
 
 /// Why the cluster can't be reached, or has refused a request.
 #[derive(Debug, thiserror::Error)]

@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 use super::cluster::{Cluster, answered};
 use super::output::OutputError;
 use super::{Arguments, CommandOutcome, fail, print};
-use crate::api::{DlqReplay, RetryPipeline};
+use crate::resources::{DlqReplay, RetryPipeline};
 
 /// The shell's script sets this when it asks for completions.
 const VARIABLE: &str = "REDRIVE_COMPLETE";

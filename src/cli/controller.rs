@@ -14,13 +14,13 @@ use self::process::ProcessArguments;
 use super::cluster::ClusterAccess;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandError, CommandOutcome, fail};
-use crate::api::Duration;
 use crate::controller::{
     AuditStream, BROKER_TIME_PERCENT, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings,
     WorkerMode,
 };
 use crate::kubernetes::replay::job::WorkerPodTemplate;
 use crate::ops::traces::Traces;
+use crate::resources::Duration;
 
 /// The minimum poll interval. Polling a vhost more often only adds load to the broker.
 const SHORTEST_POLL: Duration = Duration::from_secs(1);

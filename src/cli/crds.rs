@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::output::OutputError;
 use super::{CommandOutcome, fail, print};
-use crate::api::crds;
+use crate::resources::crds;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: redrive crds | kubectl apply --server-side -f -")]

@@ -15,8 +15,8 @@ use super::replay::text::{clean, is_invisible};
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::collection::CollectionReport;
 use crate::actions::export::{ExportSummary, MessageExport};
-use crate::api::PolicyNeed;
 use crate::brokers::interface::{Capabilities, ScanError};
+use crate::resources::PolicyNeed;
 
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and

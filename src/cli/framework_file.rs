@@ -6,7 +6,7 @@ use super::escape::clean;
 use super::schema;
 use super::yaml::{self, Segment, YamlDocument};
 use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
-use crate::api::FrameworkHeaders;
+use crate::resources::FrameworkHeaders;
 
 const FIELD: &str = "frameworkHeaders";
 const SIZE_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: "" };

@@ -25,7 +25,7 @@ use super::cluster::Cluster;
 use super::output::OutputError;
 use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::missing::suggest_vhost;
-use crate::api::{Broker, ClusterRef, SecretRef};
+use crate::resources::{Broker, ClusterRef, SecretRef};
 
 const AFTER_HELP: &str = "\
 The command recognises three structures:

@@ -27,8 +27,8 @@ use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::story::StoryQuery;
-use crate::api::PolicyNeed;
 use crate::brokers::interface::ScanError;
+use crate::resources::PolicyNeed;
 
 const AFTER_HELP: &str = "\
 On RabbitMQ the command requeues all messages, which marks them as redelivered.

@@ -16,10 +16,10 @@ use super::cluster::DefaultNamespace;
 use super::input_files::InputFiles;
 use super::yaml::{self, Lines, Segment, YamlDocument};
 use super::{rules, schema};
-use crate::api::annotations::ALLOW_RECREATE;
-use crate::api::rules::PRESET_NEEDS_QUEUE;
-use crate::api::{BreakerMode, GROUP, RetryPipelineSpec, VERSION};
 use crate::brokers::interface::Capabilities;
+use crate::resources::annotations::ALLOW_RECREATE;
+use crate::resources::rules::PRESET_NEEDS_QUEUE;
+use crate::resources::{BreakerMode, GROUP, RetryPipelineSpec, VERSION};
 
 /// A problem that prevents planning a pipeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

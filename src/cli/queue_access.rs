@@ -15,8 +15,8 @@ use super::suggested_command::SuggestedCommand;
 use crate::actions::leased_read::describe_effects;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::api::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::brokers::interface::{Capabilities, ScanError};
+use crate::resources::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
 
 /// Why the flags name no queue.
 #[derive(Debug, thiserror::Error)]

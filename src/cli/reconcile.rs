@@ -7,8 +7,8 @@ use serde_json::json;
 use super::cluster::Cluster;
 use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::missing::explain_pipeline;
-use crate::api::RetryPipeline;
-use crate::api::annotations::REQUESTED_AT;
+use crate::resources::RetryPipeline;
+use crate::resources::annotations::REQUESTED_AT;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReconcileArguments {

@@ -37,8 +37,8 @@ use super::cluster::Cluster;
 use super::output::OutputFormat;
 use super::{CommandError, CommandOutcome, fail, print, print_problem};
 use crate::actions;
-use crate::api::{DlqReplay, DlqReplaySpec, Duration, InvalidRun};
 use crate::brokers::interface::Capabilities;
+use crate::resources::{DlqReplay, DlqReplaySpec, Duration, InvalidRun};
 
 const AFTER_HELP: &str = "\
 On a terminal, the command shows the plan, asks, and follows the replay. In a

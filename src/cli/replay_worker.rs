@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redrive_replay::plan::messages::PlannedMessages;
-use redrive_replay::run::ReadResources;
+use redrive_replay::settings::ReadResources;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 

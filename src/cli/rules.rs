@@ -1,8 +1,10 @@
 //! Checks fields that exclude each other, as the CRD's validation rules do. `topology::validate` can't check them,
 //! because its input no longer has these fields.
 
-use crate::api::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, KEEP_ORIGINALS_NEEDS_QUEUE};
-use crate::api::{ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url};
+use crate::resources::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, KEEP_ORIGINALS_NEEDS_QUEUE};
+use crate::resources::{
+    ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url,
+};
 
 /// A field below `spec` and what to write instead.
 pub(super) type RuleViolation = (&'static str, &'static str);

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use serde_json::{Map, Value};
 
 use super::yaml::Segment;
-use crate::api::{Duration, crds, union_rule};
+use crate::resources::{Duration, crds, union_rule};
 
 /// A value that does not match the schema, with its path.
 #[derive(Debug, PartialEq, Eq)]

@@ -7,8 +7,8 @@ use super::cluster::Cluster;
 use super::print;
 use super::replay::{Ending, failed, text};
 use crate::actions::control::{ReplayAction, change, find_replay};
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayOperation};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ReplayOperation};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReplayControlArguments {

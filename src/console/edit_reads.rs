@@ -10,7 +10,7 @@ use super::team::ReadScope;
 use crate::actions::cluster::Connected;
 use crate::actions::edit_examples::{EditExample, read_examples, scan_examples};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{DlqReplay, RetryPipeline};
+use crate::resources::{DlqReplay, RetryPipeline};
 
 const MAX_READS: usize = 32;
 

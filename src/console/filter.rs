@@ -9,15 +9,15 @@ use redrive_replay::cause::{self, MAX_SELECTED_CAUSES};
 use redrive_replay::inspection::body_traits::BodyTrait;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::run::RunFence;
 use redrive_replay::selection::Criteria;
+use redrive_replay::settings::RunFence;
 use redrive_topology::names::shell_word;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::error::FilterError;
 use super::error::PageError;
 use super::index::{ContentQuery, MAX_HEADER_BYTES, MessageIndex, MessageRow};
-use crate::api::{
+use crate::resources::{
     Category, DlqReplaySpec, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, ReplayTo, Selection,
     TargetQueue, Time,
 };

@@ -37,9 +37,9 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::retries::ApplicationRetries;
 use crate::actions::{credentials, list};
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::{Capabilities, LedgerState, MessageVisitor};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ReplayFrom, RetryPipeline};
 
 /// The maximum number of messages that a scan reads. It exceeds what an index holds, because a partial read can reorder
 /// a quorum queue.

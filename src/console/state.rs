@@ -25,8 +25,8 @@ use crate::actions::error::ActionError;
 use crate::actions::list::{self, Listable};
 use crate::actions::overview::OverviewMonitor;
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::Capabilities;
+use crate::resources::{OidcAccount, ReplayFrom, RetryPipeline};
 
 pub(super) const READ_ONLY: &str =
     "To replay, discard or restore messages, start the console with --broker and --allow-writes.";

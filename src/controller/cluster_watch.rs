@@ -20,12 +20,12 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::RetryPipeline;
 use crate::controller::GuardedPipeline;
 use crate::controller::backoff::jittered;
 use crate::controller::pipeline_name::PipelineName;
 use crate::kubernetes::rabbitmq_cluster::facts::{self, ClusterFacts, ClusterName};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
+use crate::resources::RetryPipeline;
 
 /// The pipelines to trigger, and the channel for it.
 pub(crate) struct ClusterWatch {

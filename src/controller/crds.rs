@@ -14,7 +14,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{ControllerError, GuardedPipeline};
-use crate::api::{GROUP, VERSION, crds};
+use crate::resources::{GROUP, VERSION, crds};
 
 /// The API server publishes a changed CRD with a delay of some seconds.
 const PATIENCE: Duration = Duration::from_secs(30);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kube::runtime::reflector::Store;
 
 use super::GuardedPipeline;
-use crate::api::{DlqReplay, RetryPipeline};
+use crate::resources::{DlqReplay, RetryPipeline};
 
 /// A dead-letter queue on a broker.
 pub(super) struct DlqIdentity<'a> {

@@ -11,7 +11,7 @@ use kube::{Api, Client, Resource, ResourceExt};
 use tokio::sync::Semaphore;
 
 use super::api_server::written;
-use crate::api::conditions::cut;
+use crate::resources::conditions::cut;
 
 /// The maximum length of a note that the API server accepts.
 const MAX_NOTE: usize = 1_000;

@@ -62,7 +62,6 @@ use self::cluster_watch::ClusterWatch;
 use self::pipeline_name::PipelineName;
 use self::retry_pipeline::watch_pipelines;
 use self::shared_pipeline::SharedPipeline;
-use crate::api::RetryPipeline;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::QueueObserver;
 use crate::brokers::rabbitmq::{BrokerMeter, WriteSupervision};
@@ -70,6 +69,7 @@ use crate::kubernetes::rabbitmq_cluster;
 pub use crate::kubernetes::replay::job::WorkerPodTemplate;
 use crate::ops::metrics::{Metrics, Reconciles};
 use crate::ops::term::Term;
+use crate::resources::RetryPipeline;
 
 /// A pipeline as the watch delivers it. One that can't be decoded does not stop the others.
 type GuardedPipeline = DeserializeGuard<SharedPipeline>;

@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 
 use super::GuardedPipeline;
-use crate::api::RetryPipeline;
+use crate::resources::RetryPipeline;
 
 /// Namespace and name of a pipeline.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive_replay::run::ReadResources;
+use redrive_replay::settings::ReadResources;
 
 use crate::kubernetes::replay::job::{JobTemplate, WorkerPodTemplate};
 

@@ -11,12 +11,12 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use parking_lot::Mutex;
 
-use crate::api::RetryPipelineSpec;
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::connection_secret::{
     ConnectionSecret, ConnectionSecretError, InvalidConnection, SecretConnection,
 };
+use crate::resources::RetryPipelineSpec;
 
 /// Why a Secret gives no endpoint.
 #[derive(Debug, thiserror::Error)]

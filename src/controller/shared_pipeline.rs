@@ -8,7 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
 use serde::{Deserialize, Deserializer};
 
-use crate::api::RetryPipeline;
+use crate::resources::RetryPipeline;
 
 /// A pipeline as it is watched.
 #[derive(Clone, Debug)]

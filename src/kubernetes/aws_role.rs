@@ -6,8 +6,8 @@
 use redrive_replay::sqs::format::Arn;
 use redrive_replay::sqs::format::address::{SqsAddress, SqsAddressError};
 
-use crate::api::Broker;
 use crate::brokers::endpoint::{BrokerEndpoint, SqsEndpointError};
+use crate::resources::Broker;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RoleReferenceError {

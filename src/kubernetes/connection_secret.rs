@@ -14,11 +14,11 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
 
 pub(crate) use self::kafka::kafka_options;
-use crate::api::annotations::{BROKER_CREDENTIALS, GRANTS};
-use crate::api::{Broker, RetryPipelineSpec};
 use crate::brokers::endpoint::{BrokerEndpoint, KafkaSecretError, SqsEndpointError};
 use crate::brokers::interface::Capabilities;
 use crate::brokers::rabbitmq::{Endpoint, EndpointError};
+use crate::resources::annotations::{BROKER_CREDENTIALS, GRANTS};
+use crate::resources::{Broker, RetryPipelineSpec};
 
 /// The key of a connection Secret that names the second Secret.
 const REFERENCE_KEY: &str = "credentialsSecret";

@@ -3,6 +3,7 @@
 //! Nothing in the crate calls them. Where a released path lies in another module, that module has one hidden re-export.
 
 pub(crate) mod aliases;
+pub mod api;
 pub mod broker;
 mod renamed;
 pub mod replay;

@@ -2,9 +2,9 @@
 
 use redrive_replay::released::built_in_frameworks::is_error_text;
 
-use crate::api::ReplayPolicy;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::replay::preflight::PreflightReader;
+use crate::resources::ReplayPolicy;
 
 #[doc(hidden)]
 impl PreflightReader<'_> {

@@ -208,7 +208,7 @@ pub mod rewrite {
 }
 
 pub mod run {
-    pub use redrive_replay::run::{
+    pub use redrive_replay::settings::{
         FailureHandling, IdempotencyHeader, KeptReason, Limits, MessageDecision, ReadResources,
         ReplayControls, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
     };

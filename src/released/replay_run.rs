@@ -4,12 +4,12 @@ use redrive_replay::dead_letter::compatibility::CompatibilityRules;
 use redrive_replay::edit::MessageEdit;
 use redrive_replay::plan::preflight::RequestedRun;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run as replay;
 use redrive_replay::selection::Criteria;
+use redrive_replay::settings as replay;
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::validate::Problem;
 
-use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
+use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 
 /// A run as its resource describes it.
 #[derive(Clone, Debug, PartialEq)]

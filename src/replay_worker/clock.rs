@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use redrive_replay::run::to_epoch_millis;
+use redrive_replay::settings::to_epoch_millis;
 use tokio::time::Instant;
 
 #[cfg(not(test))]

@@ -2,10 +2,10 @@
 
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
-use redrive_replay::run::ReplayControls;
+use redrive_replay::settings::ReplayControls;
 
-use crate::api::ReplayProgress;
-use crate::api::conditions::ReplayReason;
+use crate::resources::ReplayProgress;
+use crate::resources::conditions::ReplayReason;
 
 /// The state of one replay that outlasts its workers.
 pub(crate) trait ReplayStore: Send + Sync {

@@ -207,7 +207,7 @@ impl Field<'_> {
 #[test]
 fn every_annotation_and_header_is_documented() {
     let sources = [
-        ("ANNOTATIONS", include_str!("../../src/api/annotations.rs")),
+        ("ANNOTATIONS", include_str!("../../src/resources/annotations.rs")),
         ("LABELS", include_str!("../../src/kubernetes/replay/job/manifest.rs")),
         ("HEADERS", include_str!("../../crates/replay/src/dead_letter/rewrite.rs")),
         ("ORIGINS", include_str!("../../crates/replay/src/dead_letter/origin.rs")),

@@ -9,10 +9,10 @@ mod on_kafka {
     use serde_json::json;
     use tokio_util::sync::CancellationToken;
 
-    use crate::api::conditions::ReplayReason;
     use crate::internal_tests::harness::{
         BrokerFixture, DLQ, KafkaFixture, TestReplay, WORK_QUEUE, numbers_of, wait_until,
     };
+    use crate::resources::conditions::ReplayReason;
 
     const LEDGER: &str = "orders-dead.redrive";
     const MINUTE: i64 = 60_000;

@@ -13,9 +13,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::api::{DlqReplay, RetryPipeline};
 use crate::replay_worker::audit::{AuditRecord, stored_records};
 use crate::replay_worker::plan::settings_hash;
+use crate::resources::{DlqReplay, RetryPipeline};
 
 fn read(commit: &str, folder: &str, file: &str) -> String {
     let path = format!("{}/tests/released/{commit}/{folder}/{file}", env!("CARGO_MANIFEST_DIR"));

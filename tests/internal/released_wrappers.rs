@@ -6,7 +6,7 @@ use redrive_replay::plan::settings::RunSettings;
 use redrive_testkit::lab::checked;
 use serde_json::json;
 
-use crate::api::{DlqReplaySpec, ReplayPolicy, ReplayRun, RetryPipelineSpec, RunName};
+use crate::resources::{DlqReplaySpec, ReplayPolicy, ReplayRun, RetryPipelineSpec, RunName};
 
 fn assert_same_run(released: &ReplayRun, current: &RunSettings) {
     assert_eq!(released.from, current.from);

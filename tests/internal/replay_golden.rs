@@ -17,17 +17,17 @@ use redrive_replay::plan::facts::{
 use redrive_replay::plan::hash::hash;
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
 use redrive_replay::plan::{PlanInput, PlannedReplay};
-use redrive_replay::run::{
-    FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
-};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::{
+    FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
+};
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 use serde_json::{Value, json};
 
 use super::plans::plan_of;
-use crate::api::{DlqReplay, ReplayPlan};
 use crate::cli::replay_plan_text;
+use crate::resources::{DlqReplay, ReplayPlan};
 
 const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
 

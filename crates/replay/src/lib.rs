@@ -5,7 +5,7 @@
 //! | read a message | [`message`], [`framework`], [`payload`], [`dead_letter`] |
 //! | find its cause | [`cause`], [`inspection`] |
 //! | select it | [`selection`], [`edit`] |
-//! | plan | [`run`], [`exits`], [`plan`] |
+//! | plan | [`settings`], [`exits`], [`plan`] |
 //! | move | [`engine`] |
 //! | judge | [`results`] |
 //! | recover | [`recovery`] |
@@ -39,8 +39,9 @@ mod rabbitmq;
 pub mod recovery;
 pub mod released;
 pub mod results;
-pub mod run;
+
 pub mod selection;
+pub mod settings;
 pub mod sqs;
 pub mod view;
 pub mod words;

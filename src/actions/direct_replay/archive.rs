@@ -15,8 +15,8 @@ use super::draft::FinishedDraft;
 use super::files::{create_new, link_unnamed, open_durable, sync_directory_entry};
 use super::saved_messages::SavedMessages;
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
-use crate::api::ReplayOperation;
 use crate::replay_worker::audit::{AuditFile, GrowingArchive};
+use crate::resources::ReplayOperation;
 
 #[derive(Clone)]
 pub(super) enum PartArchive {

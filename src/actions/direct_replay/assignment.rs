@@ -14,10 +14,10 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
-use redrive_replay::run::RunFence;
-use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::parsed::{ParsedMessage, ParsedValues};
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, SelectionWarning, UnjudgedBy};
+use redrive_replay::settings::RunFence;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::notes::list_names;
@@ -29,10 +29,12 @@ use super::unplanned::UnplannedMessages;
 use crate::actions::edit_examples::EditExampleCollector;
 use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::conditions::cut;
-use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::brokers::interface::MessageVisitor;
 use crate::replay_worker::clock;
+use crate::resources::conditions::cut;
+use crate::resources::{
+    CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount,
+};
 
 /// The maximum number of work queues that a finding names.
 const MAX_NAMED_QUEUES: usize = 5;

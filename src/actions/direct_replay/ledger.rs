@@ -3,8 +3,8 @@
 use redrive_replay::plan::preflight::UNKNOWN_CHECKS;
 
 use super::DirectReplay;
-use crate::api::{DlqReplaySpec, ReplayOperation};
 use crate::brokers::interface::{Broker, BrokerError};
+use crate::resources::{DlqReplaySpec, ReplayOperation};
 
 pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The ledger hides the records from Redrive, \
     and other clients can read them until they expire.";

@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 use redrive_replay::cause::row::CauseRow;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
@@ -34,9 +34,9 @@ pub(crate) use self::run::PartObserver;
 pub(crate) use self::unplanned::UnplannedMessages;
 use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
-use crate::api::{DlqReplay, InvalidRun, Severity};
 use crate::brokers::interface::{Broker, BrokerError, Capabilities, ScanError};
 use crate::replay_worker::plan::NewPlan;
+use crate::resources::{DlqReplay, InvalidRun, Severity};
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";

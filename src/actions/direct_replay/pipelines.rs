@@ -7,8 +7,8 @@ use redrive_topology::names::shell_word;
 use super::DirectReplayError;
 use super::assignment::TargetAssignment;
 use crate::actions::explanation::RefusalExplanation;
-use crate::api::{DlqReplaySpec, ReplayOperation, ReplayTo};
 use crate::brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
+use crate::resources::{DlqReplaySpec, ReplayOperation, ReplayTo};
 
 /// Only the cluster knows whether a pipeline exists, so the remedy must need rights in the cluster.
 const IF_DELETED: &str = "If the pipeline was deleted, create it again. It keeps all messages.";

@@ -10,9 +10,9 @@ use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::plan::messages::MAX_LOCAL_PLAN;
 use redrive_replay::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding};
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::run::{ReplayTarget, RunFence};
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::setting_names::SettingNames;
+use redrive_replay::settings::{ReplayTarget, RunFence};
 use redrive_replay::words::BrokerWords;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
@@ -26,9 +26,6 @@ use crate::actions::edit_examples::EditExampleCollector;
 use crate::actions::missing::suggest_nearest;
 use crate::actions::plan_listing::{ListedMessage, PlanListing};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{
-    DlqReplay, DlqReplaySpec, DlqReplayStatus, Finding, InvalidRun, ReplayPlan, ReplayTo, RunName,
-};
 use crate::brokers::interface::{
     Broker, Capabilities, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
 };
@@ -36,6 +33,9 @@ use crate::replay_worker::clock;
 use crate::replay_worker::plan::{
     CountedSelection, INCOMPLETE_READ_CHECK, NewPlan, build_counter, complete_plan, make_plan, plan_time,
     seek_selection,
+};
+use crate::resources::{
+    DlqReplay, DlqReplaySpec, DlqReplayStatus, Finding, InvalidRun, ReplayPlan, ReplayTo, RunName,
 };
 
 const TARGET_MISSING_CHECK: &str = "TargetMissing";

@@ -12,12 +12,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::store::MemoryStore;
 use super::{DirectReplay, DirectReplayPart, NAMESPACE};
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
 use crate::brokers::interface::Broker;
 use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::ReplayStore;
 use crate::replay_worker::{JointPlan, JointRun, MAX_JOINT_PARTS, WorkerPlan, clock, work};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
 /// Shows the parts of a running replay. `index` is that of [`DirectReplay::parts`].
 pub(crate) trait PartObserver {

@@ -4,14 +4,14 @@ use std::future::ready;
 
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
-use redrive_replay::run::ReplayControls;
+use redrive_replay::settings::ReplayControls;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::DirectReplayPart;
-use crate::api::conditions::{ReplayCondition, ReplayReason, put};
-use crate::api::{DlqReplay, ProgressState, ReplayProgress};
 use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
+use crate::resources::conditions::{ReplayCondition, ReplayReason, put};
+use crate::resources::{DlqReplay, ProgressState, ReplayProgress};
 
 pub(super) struct MemoryStore {
     state: watch::Sender<DlqReplay>,

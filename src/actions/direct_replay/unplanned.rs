@@ -8,7 +8,7 @@ use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::message::body::schema::SchemaFailure;
 use redrive_replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
 use redrive_replay::plan::preflight::describe_superseded;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
 
 /// Messages that the user may expect to move, and that no plan covers.

@@ -9,7 +9,7 @@ use redrive_replay::cause::{Cause, CauseExample, CauseGroup, CauseSummary, Share
 use redrive_replay::inspection::body_traits::TraitCount;
 use serde::Serialize;
 
-use crate::api::timestamp;
+use crate::resources::timestamp;
 
 /// A cause, or a row of similar causes, and its messages.
 #[derive(Clone, Debug, Default, Serialize)]

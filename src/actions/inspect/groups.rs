@@ -7,7 +7,7 @@ use redrive_replay::message::Message;
 use redrive_replay::view::BrokerView;
 
 use super::report::CountsBy;
-use crate::api::Bucket;
+use crate::resources::Bucket;
 
 const MAX_COUNTED_GROUPS: usize = 10_000;
 const MAX_SHOWN_GROUPS: usize = 10;

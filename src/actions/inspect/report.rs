@@ -16,8 +16,8 @@ use super::causes::CauseReport;
 use super::sample::MessageSample;
 use crate::actions::collection::CollectionReport;
 use crate::actions::expiry::NextExpiry;
-use crate::api::Bucket;
 use crate::brokers::interface::Capabilities;
+use crate::resources::Bucket;
 
 const MAX_ROWS: usize = 20;
 

@@ -11,7 +11,7 @@ use redrive_replay::payload::Payload;
 use redrive_replay::view::BrokerView;
 use serde::Serialize;
 
-use crate::api::timestamp;
+use crate::resources::timestamp;
 
 /// The longest body that is shown whole, in bytes.
 const MAX_BODY: usize = 1_024;

@@ -26,10 +26,10 @@ use super::rows::{CauseLine, CauseList, DataAge};
 use super::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE};
 use crate::actions::leased_read::{UnrequestedRead, permit_read};
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{SurveyCounter, count_causes};
+use crate::resources::{DeadLetterSurvey, RetryPipeline, timestamp};
 
 pub(crate) const MAX_CAUSES: usize = 10;
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);

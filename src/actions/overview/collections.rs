@@ -11,8 +11,8 @@ use super::full_name;
 use super::rows::{DeadLetterOverview, DroppingQueue, NO_ANSWER, PipelineRow};
 use super::watched_broker::{PARALLEL_REQUESTS, REQUEST_PAUSE, in_turn};
 use crate::actions::collection::{CollectionNote, CollectionNoteLevel, CollectionReport};
-use crate::api::conditions::PipelineCondition;
 use crate::brokers::interface::Broker;
+use crate::resources::conditions::PipelineCondition;
 
 /// The reports of one broker.
 pub(super) struct CollectionReader {

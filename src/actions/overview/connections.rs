@@ -18,8 +18,8 @@ use crate::actions::credentials::{self, BrokerEndpoint};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::RetryCountError;
-use crate::api::RetryPipeline;
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
+use crate::resources::RetryPipeline;
 
 /// The maximum number of different credentials that one overview uses.
 const MAX_BROKERS: usize = 50;

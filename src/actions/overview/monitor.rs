@@ -23,7 +23,7 @@ use super::{full_name, retain_open};
 use crate::actions::collection::CollectionReport;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::{DlqReplay, RetryPipeline};
+use crate::resources::{DlqReplay, RetryPipeline};
 
 /// The maximum number of pipelines whose messages one overview reads.
 const MAX_READ_PIPELINES: usize = 10;

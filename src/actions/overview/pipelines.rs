@@ -16,7 +16,7 @@ use super::watched_broker::{LiveDepth, value_of};
 use crate::actions::error::ActionError;
 use crate::actions::leased_read::permit_read;
 use crate::actions::retries::{RetryCount, shows_all_failures};
-use crate::api::{QueueDepth, QueueRole, RetryPipeline};
+use crate::resources::{QueueDepth, QueueRole, RetryPipeline};
 
 /// How old the count of a quorum queue can be.
 const COUNT_DELAY: SignedDuration = SignedDuration::from_secs(5);

@@ -16,8 +16,8 @@ use serde::{Serialize, Serializer};
 use crate::actions::collection::CollectionReport;
 use crate::actions::expiry::{NextExpiry, describe_bound};
 use crate::actions::retries::RetryCount;
-use crate::api::{DlqReplay, RetryPipeline};
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
+use crate::resources::{DlqReplay, RetryPipeline};
 
 /// For how long an answer of the broker counts as live.
 const LIVE_FOR: SignedDuration = SignedDuration::from_secs(10);

@@ -16,9 +16,9 @@ use super::rows::{DataAge, DeadLetterOverview, DroppingQueue, QueueOverviewRow, 
 use crate::actions::leased_read::BILLED_COUNT_PAUSE;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::{ApplicationRetryQueues, RetryCount, RetryCountError, count_retries};
-use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError, DiscoveredQueue, EarlierDepth};
 use crate::replay_worker::clock::now;
+use crate::resources::RetryPipeline;
 
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
 /// The minimum pause of all other requests.

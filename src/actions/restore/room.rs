@@ -5,14 +5,14 @@ use std::time::Duration;
 use redrive_replay::exits::{
     ExitEffect, ExitQuery, MessageSize, OutgoingMessages, RunDepth, TargetExit, TargetPermit,
 };
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use tokio::time::{Instant, sleep};
 
 use super::error::RestoreError;
 use super::messages::RestoreTotals;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::AcceptedLoss;
 use crate::brokers::interface::{QueueLock, QueueRoom};
+use crate::resources::AcceptedLoss;
 
 /// Until the statistics have caught up, a size can be unknown, or restored messages can count twice.
 const MAX_WAIT_FOR_ROOM: Duration = Duration::from_secs(20);

@@ -7,8 +7,8 @@ use redrive_topology::routes::roles::RouteRole;
 use tokio::time::Instant;
 
 use super::{RetryCount, RetryCountError, needs_routes, retries_of_consumer, sum_depths};
-use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, DiscoveredQueue};
+use crate::resources::RetryPipeline;
 
 const MAX_ROUTES_AGE: Duration = Duration::from_mins(1);
 

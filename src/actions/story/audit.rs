@@ -12,9 +12,9 @@ use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
 use crate::actions::error::ActionError;
 use crate::actions::list;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{AdmittedBy, DlqReplay, ReplayOperation};
 use crate::brokers::interface::{ALL_KEYS, RecordStream};
 use crate::replay_worker::audit::{AuditRecord, stored_records};
+use crate::resources::{AdmittedBy, DlqReplay, ReplayOperation};
 
 /// Why a search does not read the audit stream.
 #[derive(Debug, thiserror::Error)]

@@ -8,13 +8,13 @@ use redrive_replay::dead_letter::rewrite::header::SUPERSEDED;
 use redrive_replay::inspection::story::{CopyHistory, CopyPlace};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::DlqReplay;
 use crate::brokers::interface::{BrokerError, DeadLetterQueue, LockPolicy, MessageVisitor, ScanError};
+use crate::resources::DlqReplay;
 
 const CONNECTION_NAME: &str = "redrive search";
 /// A search does not wait for a replay of another queue.

@@ -11,7 +11,7 @@ use redrive_replay::exits::{RouteOutages, RunDepth, TargetExits, UnverifiedExits
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::full_queue::FullQueueRisk;
 use redrive_replay::results::progress::QueuePosition;
-use redrive_replay::run::RunFence;
+use redrive_replay::settings::RunFence;
 use tokio_util::sync::CancellationToken;
 
 use super::error::BrokerError;

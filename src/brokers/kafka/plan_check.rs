@@ -7,7 +7,7 @@ use redrive_replay::kafka::topic::{
 };
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::settings::setting_names::NamedSetting;
 
 use super::cluster_view::ClusterView;
 use super::target_watch::{KafkaTargetReader, TopicWatch};

@@ -10,7 +10,7 @@ use redrive_replay::inspection::coverage::{OtherClients, ReadCounts, ReadCoverag
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use tokio_util::sync::CancellationToken;
 
 use super::state::{BrokerState, Connection};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use redrive_replay::exits::TargetPermit;
 use redrive_replay::message::{Message, Outgoing};
 use redrive_replay::results::progress::{QueueOrder, QueuePosition};
-use redrive_replay::run::thresholds::STATISTICS_DELAY;
+use redrive_replay::settings::thresholds::STATISTICS_DELAY;
 use tokio::sync::watch;
 use tokio::time::timeout;
 

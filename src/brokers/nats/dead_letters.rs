@@ -6,7 +6,7 @@ use redrive_replay::message::Message;
 use redrive_replay::nats::format::desired::OWNER_KEY;
 use redrive_replay::nats::format::{ConsumerName, StoredMessage, StreamInfo, check_name};
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use super::client::NatsClient;

@@ -4,7 +4,7 @@ use redrive_replay::nats::format::{ConsumerInfo, StreamInfo, StreamRetention};
 use redrive_replay::nats::target::ConsumerRequest;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::settings::setting_names::NamedSetting;
 
 use super::claim;
 use super::client::NatsClient;

@@ -7,8 +7,8 @@ use redrive_replay::exits::OutgoingMessages;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, TARGET_SUBJECT_CHECK};
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
-use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::settings::ReplayTarget;
+use redrive_replay::settings::setting_names::NamedSetting;
 
 use super::watch::{PolledWatch, TargetReader};
 use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};

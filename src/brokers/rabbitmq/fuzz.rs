@@ -10,9 +10,9 @@ use redrive_replay::framework::php;
 use redrive_replay::message::size::header_frame;
 use redrive_replay::message::{Message, Properties};
 use redrive_replay::plan::counts::SelectionCounter;
-use redrive_replay::run::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use redrive_topology::observed::Observed;
 use serde_json::{Map, Value};
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive_replay::results::progress::{QueueOrder, QueuePosition};
-use redrive_replay::run::thresholds::STATISTICS_DELAY;
+use redrive_replay::settings::thresholds::STATISTICS_DELAY;
 use serde_json::Value;
 
 use super::management::Management;

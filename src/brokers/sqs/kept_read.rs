@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use redrive_replay::run::RunPace;
+use redrive_replay::settings::RunPace;
 use tokio_util::sync::DropGuard;
 
 use super::leases::{LEASE, Leases, MessageSpool, MovedIds};

@@ -4,8 +4,8 @@ use redrive_replay::exits::{MIN_RETENTION, TargetExits, describe_time};
 use redrive_replay::plan::exit_findings::exit_findings;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
-use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::settings::ReplayTarget;
+use redrive_replay::settings::setting_names::NamedSetting;
 use redrive_replay::sqs::format::is_fifo;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
 

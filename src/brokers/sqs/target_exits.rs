@@ -10,7 +10,7 @@ use redrive_replay::exits::{
     ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, OutgoingMessages, TargetExit, TargetUse,
 };
 use redrive_replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
 use redrive_replay::sqs::format::{GROUP_HEADER, function_name, is_fifo};
 

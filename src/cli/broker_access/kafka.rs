@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use super::{BrokerAccess, BrokerAccessError, PASSWORD, TYPED_PASSWORD, prompt_once, read_secret, variable};
-use crate::api::RetryPipelineSpec;
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{Broker, LedgerState};
 #[cfg(feature = "kafka")]
 use crate::brokers::kafka::{KafkaOptions, config::ClientConfig};
 use crate::brokers::kafka_options::MAX_TOPIC_LENGTH;
+use crate::resources::RetryPipelineSpec;
 
 /// The heading of the flags in the help.
 pub(in crate::cli) const HEADING: &str = "Kafka";

@@ -5,9 +5,9 @@ use redrive_replay::sqs::format::Arn;
 use redrive_replay::sqs::format::address::SqsAddress;
 
 use super::{BrokerAccess, BrokerAccessError};
-use crate::api::RetryPipelineSpec;
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::Capabilities;
+use crate::resources::RetryPipelineSpec;
 
 impl BrokerAccess {
     pub(super) fn is_sqs(&self) -> bool {

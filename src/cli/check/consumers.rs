@@ -11,12 +11,12 @@ use serde_json::json;
 use super::on_call::OnCallReport;
 use super::write_finding;
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::conditions::{PipelineCondition, PipelineReason};
-use crate::api::{Condition, Ownership, RetryPipeline};
 use crate::brokers::interface::BrokerError;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
 use crate::cli::replay::text::clean;
+use crate::resources::conditions::{PipelineCondition, PipelineReason};
+use crate::resources::{Condition, Ownership, RetryPipeline};
 
 /// The failure mode that broker statistics can't reveal.
 const ACKNOWLEDGED_FAILURES: &str = "Redrive can't see what a consumer does when its handler fails. One that \

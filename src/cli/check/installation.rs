@@ -16,7 +16,6 @@ use super::part::{CheckedPart, PartState, ready_pods};
 use crate::actions::cluster::Connected;
 use crate::actions::error::{ActionError, chain, explain};
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::{GROUP, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::interface::{BrokerError, RecordStreamError};
@@ -27,6 +26,7 @@ use crate::cli::version;
 use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
 use crate::kubernetes::connection_secret::{ConnectionSecretError, InvalidConnection, read_any_endpoint};
+use crate::resources::{GROUP, RetryPipeline};
 
 /// The maximum number of broker connections that are checked.
 const MAX_BROKERS: usize = 20;

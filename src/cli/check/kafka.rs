@@ -4,11 +4,11 @@ use redrive_replay::plan::preflight::PreflightSeverity;
 
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
-use crate::api::{RetryPipeline, RetryPipelineSpec};
 use crate::brokers::interface::{BrokerError, BrokerStorage, DeadLetterTopics, LedgerState};
 use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
+use crate::resources::{RetryPipeline, RetryPipelineSpec};
 
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
 

@@ -5,11 +5,11 @@ use serde::Serialize;
 
 use super::part::{CheckedPart, PartState};
 use super::write_finding;
-use crate::api::RetryPipeline;
 use crate::brokers::interface::Broker;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
 use crate::cli::escape::clean;
+use crate::resources::RetryPipeline;
 
 const MAX_LISTED_PIPELINES: usize = 10;
 

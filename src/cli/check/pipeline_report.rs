@@ -6,10 +6,10 @@ use serde::Serialize;
 use super::consumers::{condition, not_ready};
 use super::on_call::OnCallReport;
 use super::part::{self, CheckedPart, PartState};
-use crate::api::RetryPipeline;
-use crate::api::conditions::PipelineCondition;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
+use crate::resources::RetryPipeline;
+use crate::resources::conditions::PipelineCondition;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

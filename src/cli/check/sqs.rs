@@ -6,11 +6,11 @@ use redrive_replay::sqs::format::queue_settings::QueueSettings;
 
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
-use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError, LeasedQueues};
 use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
+use crate::resources::RetryPipeline;
 
 /// Checks one queue, or all, without a cluster.
 pub(super) async fn check_broker(

@@ -16,7 +16,7 @@ use redrive_topology::model::PRIORITIES;
 use redrive_topology::pipeline::PipelineNames;
 use serde_json::Value;
 
-use crate::api::{Ownership, RetryPipelineSpec};
+use crate::resources::{Ownership, RetryPipelineSpec};
 
 const QUEUE_TYPE: &str = "x-queue-type";
 

@@ -5,12 +5,12 @@ use redrive_topology::model::{Arg, QueueType as TopologyQueueType};
 use redrive_topology::spec as topology;
 use serde::Serialize;
 
-use crate::api::{
+use crate::cli::manifest::Manifests;
+use crate::resources::{
     Broker, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeathReason, Duration, ExchangeType, GROUP,
     Jitter, Naming, NativeRetry, Ownership, PolicySettings, Quarantine, Retry, RetryMode, RetryPipelineSpec,
     Settings, Source, SourceBinding, SourceExchange, SourceQueue, VERSION,
 };
-use crate::cli::manifest::Manifests;
 
 /// Why a recognised pipeline can't be written as a manifest.
 #[derive(Debug, thiserror::Error)]

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 
-use crate::api::{RecoveryState, RetryPipeline};
 use crate::cli::escape::clean;
+use crate::resources::{RecoveryState, RetryPipeline};
 
 /// `None` unless the pipeline's recovery reads `queue`.
 pub(super) fn recovery_note(pipeline: &RetryPipeline, queue: &str, now: Timestamp) -> Option<String> {

@@ -38,7 +38,7 @@ fn output_with_coverage(
     let queue = ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned());
     let spec = json!({"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}});
     let pipeline =
-        Some(crate::api::RetryPipeline::new("orders", serde_json::from_value(spec).unwrap()).into());
+        Some(crate::resources::RetryPipeline::new("orders", serde_json::from_value(spec).unwrap()).into());
     let queue = ReadableQueue { headers: Some(vec!["version".to_owned()]), pipeline, allows_bodies, ..queue };
     let request = InspectRequest {
         samples: search.map_or(0, |_| 5),

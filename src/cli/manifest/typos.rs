@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::api::{GROUP, VERSION};
+use crate::resources::{GROUP, VERSION};
 
 const KINDS: [&str; 3] = ["RetryPipeline", "DlqReplay", "CauseNoteSet"];
 

@@ -12,8 +12,8 @@ use redrive_topology::validate::Pipeline;
 use redrive_topology::warnings::SpecWarning;
 use serde::Serialize;
 
-use crate::api::RetryPipelineSpec;
 use crate::cli::units::span;
+use crate::resources::RetryPipelineSpec;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Note {

@@ -4,9 +4,9 @@ use redrive_replay::sqs::format::{Arn, function_name};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::api::{RetryPipelineSpec, SqsBroker};
 use crate::cli::manifest::Manifest;
 use crate::kubernetes::aws_role::external_id;
+use crate::resources::{RetryPipelineSpec, SqsBroker};
 
 const READ_ACTIONS: [&str; 6] = [
     "sqs:GetQueueUrl",

@@ -21,14 +21,14 @@ use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::{create, generated_name};
 use crate::actions::error::ActionError;
 use crate::actions::plan_listing::is_small_plan;
-use crate::api::annotations::BATCH;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
 use crate::brokers::interface::Capabilities;
 use crate::cli::confirm::{ask, require_terminal};
 use crate::cli::signals::interruption;
 use crate::cli::table::table;
 use crate::cli::{CommandError, print};
+use crate::resources::annotations::BATCH;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// If no further plan is complete within this time, the remaining pipelines are left out.

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use redrive_replay::dead_letter::broker_rules::TargetNameError;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
@@ -32,7 +32,6 @@ use crate::actions::direct_replay::ledger::{NO_HISTORY, needs_start_time};
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PlanRefusal};
 use crate::actions::leased_read::REPLAY_EFFECTS;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
 use crate::brokers::interface::{Broker, Capabilities, ScanError};
 use crate::cli::broker_access::refuse_flags;
 use crate::cli::delivery_limit::offer_to_lift;
@@ -40,6 +39,7 @@ use crate::cli::framework_file::FrameworkFile;
 use crate::cli::queue_access::{ChosenQueue, request_read};
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
+use crate::resources::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
 
 /// How long a stop may take before the command explains the wait.
 const SILENT_STOP: Duration = Duration::from_secs(2);

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use tokio_util::sync::CancellationToken;
 
 use super::error::{ReplayFlagError, ReplayStartError};
@@ -10,10 +10,10 @@ use super::flags::Header;
 use crate::actions::cluster::Connected;
 use crate::actions::edit_examples::{EditExample, read_examples};
 use crate::actions::input_file::{SizeLimit, read_text};
-use crate::api::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 use crate::cli::escape::clean;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
+use crate::resources::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 
 const PATCH_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: " and can't be a patch" };
 

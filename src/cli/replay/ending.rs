@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use crate::api::conditions::ReplayReason;
+use crate::resources::conditions::ReplayReason;
 
 /// The result of following a replay, ordered from best to worst. The exit codes are documented.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,9 +4,9 @@ use redrive_replay::dead_letter::broker_rules::TargetNameError;
 use redrive_replay::message::broker::BrokerKind;
 
 use crate::actions::input_file::InputFileError;
-use crate::api::ReplayOperation;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ExplainedScanError;
+use crate::resources::ReplayOperation;
 
 /// Why the flags describe no valid replay.
 #[derive(Debug, thiserror::Error)]

@@ -4,7 +4,7 @@ use redrive_replay::message::fingerprint::{Fingerprint, InvalidFingerprint};
 use serde::Deserialize;
 
 use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
-use crate::api::MAX_SELECTED_FINGERPRINTS;
+use crate::resources::MAX_SELECTED_FINGERPRINTS;
 
 /// The size limit of the list. It is high because the lines of an export contain whole messages.
 const LIST_LIMIT: SizeLimit =

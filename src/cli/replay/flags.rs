@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use k8s_openapi::jiff::Timestamp;
 
-use crate::api::DeathReason;
+use crate::resources::DeathReason;
 
 /// A queue or exchange that a replay reads from or moves to.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,12 +23,12 @@ use crate::actions::cause_rows::read_pipeline_causes;
 use crate::actions::cluster::Connected;
 use crate::actions::direct_replay::request_name;
 use crate::actions::error::refusal;
-use crate::api::DlqReplay;
-use crate::api::conditions::ReplayReason;
 use crate::brokers::interface::Capabilities;
 use crate::cli::output::OutputFormat;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
+use crate::resources::DlqReplay;
+use crate::resources::conditions::ReplayReason;
 
 /// The shortest time between two lines that only show progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);

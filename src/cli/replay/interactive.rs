@@ -19,13 +19,13 @@ use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::create;
 use crate::actions::error::ActionError;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, Duration, ReplayOperation};
 use crate::brokers::interface::Capabilities;
 use crate::cli::confirm::ask;
 use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::{CommandError, print};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, Duration, ReplayOperation};
 
 /// The time after which the operator ends a suspended replay that a killed command has left behind.
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);

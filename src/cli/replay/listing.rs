@@ -9,11 +9,11 @@ use super::error::ReplayStartError;
 use super::text::paragraph;
 use crate::actions::cluster::Connected;
 use crate::actions::plan_listing::{ListedMessage, PlanListing};
-use crate::api::DlqReplay;
 use crate::cli::escape::clean;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::table::table;
 use crate::cli::{CommandError, print};
+use crate::resources::DlqReplay;
 
 /// With this width of the error, a row with a UUID fits 100 columns.
 const ERROR_COLUMNS: usize = 32;

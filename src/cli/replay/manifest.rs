@@ -7,12 +7,12 @@ use super::ReplayArguments;
 use super::error::ReplayFlagError;
 use super::flags::QueueOrExchange;
 use crate::actions::create::generated_name;
-use crate::api::{
+use crate::cli::CommandError;
+use crate::cli::accept_loss::to_accepted_losses;
+use crate::resources::{
     Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace, PipelineRef,
     Ramp, ReplayFrom, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
 };
-use crate::cli::CommandError;
-use crate::cli::accept_loss::to_accepted_losses;
 
 /// The minimum length of a justification, in characters.
 const MIN_JUSTIFICATION: usize = 5;

@@ -12,12 +12,12 @@ use super::{Ending, ReplayArguments};
 use crate::actions::error::ActionError;
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::api::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, PolicyNeed, Selection};
 use crate::brokers::interface::ScanError;
 use crate::cli::CommandError;
 use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
+use crate::resources::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, PolicyNeed, Selection};
 
 /// How long an interrupted read of planned messages may take to requeue its messages in order.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);

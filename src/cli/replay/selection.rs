@@ -6,16 +6,16 @@ use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
 use redrive_replay::cause;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
 
 use super::fingerprints::{FingerprintListError, read_list};
 use super::flags::{Header, Reason, moment};
 use crate::actions::export::ExportSummary;
-use crate::api::rules::NO_CAUSE_ID;
-use crate::api::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
 use crate::brokers::interface::Capabilities;
 use crate::cli::broker_access::{BrokerAccessError, check_message_ids, refuse_flags};
+use crate::resources::rules::NO_CAUSE_ID;
+use crate::resources::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
 
 /// The maximum number of messages to read without `--scan-limit`, as in a replay.
 const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;

@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
-use redrive_replay::run::{RunGuard, RunPace};
+use redrive_replay::settings::{RunGuard, RunPace};
 use redrive_replay::words::{BrokerWords, capitalized};
 
-use crate::api::{
-    AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
-};
 use crate::brokers::interface::Capabilities;
 use crate::cli::units;
+use crate::resources::{
+    AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
+};
 
 /// The maximum number of fingerprints that are listed individually.
 const MAX_SHOWN_FINGERPRINTS: usize = 3;

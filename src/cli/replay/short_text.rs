@@ -7,10 +7,10 @@ use redrive_replay::words::BrokerWords;
 use super::text::{self, clean, number, row};
 use crate::actions::cause_rows::planned_rows;
 use crate::actions::replay_result::result_figures;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, Finding, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason};
 use crate::brokers::interface::Capabilities;
 use crate::cli::cause_cells::cause_table;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, Finding, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason};
 
 const MAX_CAUSES: usize = 3;
 

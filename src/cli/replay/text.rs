@@ -18,16 +18,16 @@ use super::settings::settings;
 use crate::actions::cause_rows::planned_rows;
 use crate::actions::edit_examples::describe_edit;
 use crate::actions::replay_result::result_figures;
-use crate::api::conditions::{ReplayReason, cut};
-use crate::api::{
-    Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
-    ReplayProgress, ReplaySummary, ReplayTo, Severity,
-};
 use crate::brokers::interface::Capabilities;
 use crate::cli::cause_cells::cause_table;
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
+use crate::resources::conditions::{ReplayReason, cut};
+use crate::resources::{
+    Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
+    ReplayProgress, ReplaySummary, ReplayTo, Severity,
+};
 
 /// The maximum number of values in one section of the histogram.
 pub(super) const SHOWN: usize = 10;

@@ -20,7 +20,7 @@ use crate::actions::overview::{
     UserConnector,
 };
 use crate::actions::rights::is_permitted_on;
-use crate::api::{DlqReplay, RecoveryStatus, RetryPipeline};
+use crate::resources::{DlqReplay, RecoveryStatus, RetryPipeline};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

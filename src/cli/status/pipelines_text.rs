@@ -14,9 +14,9 @@ use crate::actions::overview::{
     DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow, full_name, is_awaiting_approval,
 };
 use crate::actions::recovery_label::recovery_label;
-use crate::api::conditions::PipelineCondition;
-use crate::api::{DlqReplay, RecoveryState, RetryPipeline};
 use crate::cli::suggested_command::SuggestedCommand;
+use crate::resources::conditions::PipelineCondition;
+use crate::resources::{DlqReplay, RecoveryState, RetryPipeline};
 
 /// The state of a resource whose current spec the operator has not reported on yet.
 const PENDING: &str = "Pending";

@@ -5,10 +5,10 @@ use redrive_replay::inspection::search::TextSearchError;
 use redrive_replay::message::fingerprint::InvalidFingerprint;
 
 use super::NEWEST_FIRST;
-use crate::api::MAX_SELECTED_FINGERPRINTS;
-use crate::api::duration::NotADuration;
-use crate::api::rules::NO_CAUSE_ID;
 use crate::console::index::MAX_HEADER_BYTES;
+use crate::resources::MAX_SELECTED_FINGERPRINTS;
+use crate::resources::duration::NotADuration;
+use crate::resources::rules::NO_CAUSE_ID;
 
 /// The message is shown next to the search form.
 #[derive(Debug, thiserror::Error)]

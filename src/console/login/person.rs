@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::api::{MAX_ACCOUNT_FIELD, OidcAccount};
 use crate::console::settings::{OidcSettings, TeamSettings};
+use crate::resources::{MAX_ACCOUNT_FIELD, OidcAccount};
 
 const MAX_NAME_BYTES: usize = 200;
 const GOOGLE_ISSUER: &str = "https://accounts.google.com";

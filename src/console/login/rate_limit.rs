@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use axum::http::HeaderMap;
 
-use crate::api::OidcAccount;
+use crate::resources::OidcAccount;
 
 pub(super) const WINDOW: Duration = Duration::from_secs(60);
 const CLIENT_LIMIT: usize = 30;

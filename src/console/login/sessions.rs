@@ -52,7 +52,7 @@ impl LoginSessions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::OidcAccount;
+    use crate::resources::OidcAccount;
 
     #[test]
     fn many_logins_of_one_user_displace_only_that_users_sessions() {

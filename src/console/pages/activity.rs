@@ -12,10 +12,10 @@ use redrive_replay::words::BrokerWords;
 
 use super::parts::{ago, counted, number};
 use super::suggested_pace::SuggestedPace;
-use crate::api::Selection;
 use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
+use crate::resources::Selection;
 
 /// The maximum number of causes that a warning names.
 const MAX_NAMES: usize = 3;

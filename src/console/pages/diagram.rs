@@ -7,9 +7,11 @@ use redrive_replay::words::capitalized;
 
 use super::parts::{ago, number, plain_text, seconds, split_words};
 use crate::actions::leased_read::mark_count;
-use crate::api::conditions::PipelineCondition;
-use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::console::filter::MessageFilter;
+use crate::resources::conditions::PipelineCondition;
+use crate::resources::{
+    Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue,
+};
 
 /// The conditions that can report a problem, each with the status that means a problem and the tone of its badge.
 const PROBLEMS: [(PipelineCondition, &str, &str); 8] = [

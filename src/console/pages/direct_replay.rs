@@ -19,14 +19,14 @@ use super::{ConsoleState, PageResult, edit, replay_sections as sections};
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::explanation::ExplanationLine;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
 use crate::brokers::interface::Capabilities;
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
 use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::state::Console;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
 fn find(console: &Console, page: &Uri) -> Result<Arc<ConsoleReplay>, PageError> {
     let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == page.path()).cloned();

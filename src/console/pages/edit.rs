@@ -14,9 +14,9 @@ use self::error::EditFormError;
 pub(super) use self::review::EditReview;
 use super::body::FormattedBody;
 use crate::actions::edit_examples::{EditExample, describe_edit};
-use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
+use crate::resources::{EditedHeader, ReplayEdit, ReplayPolicy};
 
 const EXAMPLE_PATCH: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
 

@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 use super::layout::{PageLayout, PageRefresh, with_visible_controls};
 use super::parts::{ago, badge, number, operation_badge, phase_badge, seconds};
 use super::{ConsoleState, PageResult};
-use crate::api::conditions::ReplayReason;
-use crate::api::{
-    DlqReplay, ReplayEdit, ReplayOperation, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time,
-};
 use crate::console::error::PageError;
 use crate::console::state::Console;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{
+    DlqReplay, ReplayEdit, ReplayOperation, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time,
+};
 
 /// The maximum number of replays on the page. Downloads include all.
 const MAX_SHOWN: usize = 200;

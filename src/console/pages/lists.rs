@@ -11,10 +11,10 @@ use super::charts::ChartPeriod;
 use super::notes::ShownNotes;
 use super::parts::{MAX_ERROR, ago, counted, link_button, now, number, pattern, seconds};
 use super::search::QueueSearch;
-use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
+use crate::resources::CauseCount;
 
 const PAGE_SIZE: usize = 20;
 /// The maximum number of variants and body traits in the row of a cause.

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 
 use super::parts::command;
-use crate::api::{MissingSettings, PolicyNeed, TargetKind};
 use crate::console::filter::MessageFilter;
 use crate::console::state::{Console, ShownQueue};
+use crate::resources::{MissingSettings, PolicyNeed, TargetKind};
 
 /// The notice that replaces the form of a replay. `None` if the pipeline allows the replay.
 pub(super) fn policy_refusal(

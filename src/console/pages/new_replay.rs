@@ -24,16 +24,16 @@ use crate::actions::create::{self, generated_name};
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
-use crate::api::{
-    DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
-    TargetKind, TargetQueue,
-};
 use crate::brokers::interface::Capabilities;
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
+use crate::resources::{
+    DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
+    TargetKind, TargetQueue,
+};
 
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;

@@ -16,13 +16,13 @@ use super::{ConsoleState, PageResult};
 use crate::actions::error::ActionError;
 use crate::actions::notes;
 use crate::actions::rights::is_permitted_on;
-use crate::api::Time;
-use crate::api::cause_notes::{CauseNote, CauseNoteSet, MAX_NOTE_SUMMARY, MAX_NOTE_TEXT};
-use crate::api::rules::NO_CAUSE_ID;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
+use crate::resources::Time;
+use crate::resources::cause_notes::{CauseNote, CauseNoteSet, MAX_NOTE_SUMMARY, MAX_NOTE_TEXT};
+use crate::resources::rules::NO_CAUSE_ID;
 
 #[derive(Deserialize)]
 pub(in crate::console) struct NoteForm {

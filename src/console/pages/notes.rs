@@ -8,9 +8,9 @@ use super::parts::{ago, badge, seconds};
 use super::search::QueueSearch;
 use crate::actions::error::ActionError;
 use crate::actions::notes;
-use crate::api::cause_notes::{CauseNote, MAX_NOTES};
 use crate::console::index::MessageIndex;
 use crate::console::scans::QueueSource;
+use crate::resources::cause_notes::{CauseNote, MAX_NOTES};
 
 /// The longest note in a table, in characters.
 const MAX_EXCERPT: usize = 140;

@@ -9,9 +9,9 @@ use jiff::Timestamp;
 
 use super::replay_causes::cause_rows;
 use crate::actions::overview::{CauseLine, CauseList, DataAge, DeadLetterOverview, MAX_CAUSES, urgency};
-use crate::api::timestamp;
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
+use crate::resources::timestamp;
 
 /// By vhost and queue.
 pub(super) type OpenedCauses = BTreeMap<(String, String), CauseList>;

@@ -16,10 +16,10 @@ use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
 use crate::actions::overview::{
     ClusterQuery, DeadLetterOverview, LiveAccess, UserConnector, is_awaiting_approval,
 };
-use crate::api::{DlqReplay, RetryPipeline};
 use crate::console::error::PageError;
 use crate::console::state::{Console, ConsoleSource};
 use crate::console::team::TeamUser;
+use crate::resources::{DlqReplay, RetryPipeline};
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
     let words = console.capabilities().words;

@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use redrive_topology::names;
 
 use crate::actions::plan_listing::ListedMessage;
-use crate::api::conditions::{PipelineCondition, ReplayReason};
-use crate::api::field_phrase::FieldPhrase;
-use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
+use crate::resources::conditions::{PipelineCondition, ReplayReason};
+use crate::resources::field_phrase::FieldPhrase;
+use crate::resources::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 
 /// The longest error in a table, in characters.
 pub(super) const MAX_ERROR: usize = 200;

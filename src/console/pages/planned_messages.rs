@@ -6,13 +6,13 @@ use redrive_replay::words::{BrokerWords, capitalized};
 
 use super::parts::{ago, message_link};
 use crate::actions::plan_listing::PlanListing;
-use crate::api::DlqReplay;
-use crate::api::conditions::ReplayReason;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::{NextScan, QueueScan, QueueSource};
 use crate::console::state::Console;
 use crate::console::team::MessageData;
+use crate::resources::DlqReplay;
+use crate::resources::conditions::ReplayReason;
 
 /// What a page knows about the messages of its plan.
 pub(super) enum PlannedSection {

@@ -20,10 +20,10 @@ use super::{
 };
 use crate::actions::list;
 use crate::actions::overview::retain_open;
-use crate::api::DlqReplay;
 use crate::brokers::interface::LedgerState;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::{QueueSource, ScanProgress};
+use crate::resources::DlqReplay;
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,

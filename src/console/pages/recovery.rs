@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::parts::{ago, badge, date, figure, number, plain_text, seconds, split_words};
 use crate::actions::recovery_label::recovery_label;
-use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
+use crate::resources::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
 /// The recovery badges for the overview. Empty without a recovery rule.
 pub(super) fn badges(pipeline: &RetryPipeline) -> Markup {

@@ -19,8 +19,6 @@ use crate::actions::control::{ReplayAction, control};
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
 use crate::brokers::interface::Capabilities;
 use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
@@ -28,6 +26,8 @@ use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
 use crate::console::team::MessageData;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
 
 /// The maximum number of fingerprints in a link. More would make the URL too long.
 const MAX_LINKED_MESSAGES: usize = 200;

@@ -12,10 +12,10 @@ use super::activity::{first_seen, last_seen};
 use super::parts::{MAX_ERROR, number, pattern};
 use crate::actions::cause_rows::planned_rows;
 use crate::actions::direct_replay::request_name;
-use crate::api::{DlqReplay, ReplayPlan};
 use crate::console::index::{MessageIndex, MessageRow, seen_period};
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
+use crate::resources::{DlqReplay, ReplayPlan};
 
 /// The causes of these rows, the largest first.
 pub(super) fn cause_rows<'a>(

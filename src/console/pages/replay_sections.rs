@@ -11,13 +11,13 @@ use super::parts::{ago, command, counted, date, facts, figure, number, plain_tex
 use crate::actions::approve::has_unmapped_requester;
 use crate::actions::audit::{needs_stream, read_records};
 use crate::actions::replay_result::result_figures;
-use crate::api::conditions::ReplayReason;
-use crate::api::{
+use crate::brokers::interface::Capabilities;
+use crate::console::error::PageError;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{
     AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary, Selection, Severity,
     Time,
 };
-use crate::brokers::interface::Capabilities;
-use crate::console::error::PageError;
 
 /// The maximum number of audit records on the page.
 const MAX_RECORDS: usize = 20;

@@ -3,10 +3,10 @@
 use jiff::SignedDuration;
 use serde_json::json;
 
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, Duration, ReplayPlan, Selection, Time};
 use crate::brokers::interface::Capabilities;
 use crate::console::filter::ShownSelection;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, Duration, ReplayPlan, Selection, Time};
 
 /// `None` unless the replay has completed at its limit, and the form for a new replay can express its settings.
 pub(super) fn after_test(test: &DlqReplay, capabilities: Capabilities) -> Option<ShownSelection> {

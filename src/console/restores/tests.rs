@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::*;
 use crate::actions::cluster::Connected;
-use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
 use crate::console::team::QueueAccess;
+use crate::resources::{OidcAccount, ReplayFrom, RetryPipeline};
 
 fn upload(user: &str) -> Arc<ConsoleRestore> {
     upload_to("shop", user)

@@ -4,8 +4,8 @@ use rstest::rstest;
 use serde_json::json;
 
 use super::*;
-use crate::api::{ReplayProgress, Time};
 use crate::brokers::rabbitmq::connection::{Endpoint, EndpointParts};
+use crate::resources::{ReplayProgress, Time};
 
 fn source(queue: &str) -> QueueSource {
     let parts = EndpointParts {
@@ -149,7 +149,7 @@ fn replay_outdates_only_earlier_scans(
 ) -> serde_json::Result<()> {
     let [before, time, after] = [1, 2, 3].map(|second| Timestamp::constant(second, 0));
     let progress = ReplayProgress {
-        state: Some(crate::api::ProgressState::Running),
+        state: Some(crate::resources::ProgressState::Running),
         queue_released,
         last_checkpoint: Some(Time(time)),
         ..ReplayProgress::default()

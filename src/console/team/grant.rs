@@ -16,8 +16,8 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::api::{Broker, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::LockPolicy;
+use crate::resources::{Broker, ReplayFrom, RetryPipeline};
 
 const MAX_RECENT_READS: usize = 4_096;
 

@@ -20,7 +20,7 @@ use crate::actions::overview::{
 };
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::api::{DlqReplay, QueueDepth, RetryPipeline};
+use crate::resources::{DlqReplay, QueueDepth, RetryPipeline};
 
 const PARALLEL_NAMESPACES: usize = 8;
 /// The maximum number of a namespace's pipelines that are checked for a role with `resourceNames`.

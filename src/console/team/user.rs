@@ -7,9 +7,9 @@ use kube::client::Body;
 use super::TeamCluster;
 use crate::actions::cluster::CONSOLE_USER;
 use crate::actions::error::ActionError;
-use crate::api::OidcAccount;
 use crate::console::login::Person;
 use crate::console::settings::ApprovalNames;
+use crate::resources::OidcAccount;
 
 /// Keeps the provider's groups from matching the groups in existing role bindings.
 const GROUP_PREFIX: &str = "redrive:";

@@ -10,8 +10,8 @@ use redrive_replay::selection::Expression;
 use redrive_replay::selection::expression::ExpressionVariables;
 
 use crate::actions::readable_queue::ASK_FOR_BODIES;
-use crate::api::{DlqReplaySpec, ReplayEdit, Selection};
 use crate::console::filter::MessageFilter;
+use crate::resources::{DlqReplaySpec, ReplayEdit, Selection};
 
 /// A part of a queue's content that the team console can hide.
 #[derive(Clone, Debug, PartialEq, Eq)]

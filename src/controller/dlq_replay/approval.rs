@@ -12,8 +12,8 @@ use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
 use super::finished_replays::MAY_HAVE_RUN;
 use super::history;
-use crate::api::conditions::{ReplayCondition, ReplayReason};
-use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
+use crate::resources::conditions::{ReplayCondition, ReplayReason};
+use crate::resources::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,9 +4,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
 use serde_json::{Map, Value};
 
-use crate::api::annotations::CHANGED_BY;
-use crate::api::conditions::shortened;
-use crate::api::{DlqReplay, DlqReplaySpec, DlqReplayStatus, ReplayChange};
+use crate::resources::annotations::CHANGED_BY;
+use crate::resources::conditions::shortened;
+use crate::resources::{DlqReplay, DlqReplaySpec, DlqReplayStatus, ReplayChange};
 
 /// Changes that the status keeps. The first entry, the creation, is always kept.
 const MAX_CHANGES: usize = 20;
@@ -54,7 +54,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::api::conditions::now;
+    use crate::resources::conditions::now;
 
     fn replay(generation: i64, more: Value) -> DlqReplay {
         let mut spec = json!({

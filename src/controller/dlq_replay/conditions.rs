@@ -1,8 +1,8 @@
 //! The conditions of a replay, computed from its phase.
 
-use crate::api::conditions::{MAX_MESSAGE, ReplayCondition, ReplayReason, put, shortened};
-use crate::api::field_phrase::FieldPhrase;
-use crate::api::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
+use crate::resources::conditions::{MAX_MESSAGE, ReplayCondition, ReplayReason, put, shortened};
+use crate::resources::field_phrase::FieldPhrase;
+use crate::resources::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
 
 /// The phase of a replay, from which its conditions follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -170,7 +170,7 @@ mod tests {
     fn texts(object: &DlqReplay, update: &ReplayConditionUpdate) -> Vec<String> {
         let mut status = DlqReplayStatus::default();
         set_conditions(&mut status, object, update);
-        let text = |one: &crate::api::Condition| format!("{} {} {}", one.type_, one.status, one.reason);
+        let text = |one: &crate::resources::Condition| format!("{} {} {}", one.type_, one.status, one.reason);
         status.conditions.iter().map(text).collect()
     }
 

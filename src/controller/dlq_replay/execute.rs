@@ -12,13 +12,13 @@ use super::make_plan::{lock_between_rounds, make_plan};
 use super::step::ReplayStep;
 use super::update_status::{conclude, save};
 use super::{ReplayError, decoded, finalizer, finished_replays, history, resolve, uid};
-use crate::api::conditions::{ReplayReason, now};
-use crate::api::{Admission, DlqReplay, ReplayRecord};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::retry_pipeline::replay_endpoint;
 use crate::kubernetes::replay::WorkerInput;
 use crate::replay_worker::plan::NewPlan;
+use crate::resources::conditions::{ReplayReason, now};
+use crate::resources::{Admission, DlqReplay, ReplayRecord};
 
 /// The delay before the next decision; `None` waits for a change.
 pub(super) type Recheck = Option<Duration>;

@@ -7,10 +7,10 @@ use k8s_openapi::jiff::Timestamp;
 use super::finished_replays::FinishedReplays;
 use super::line::Turn;
 use super::planning::Planning;
-use crate::api::{DlqReplay, RetryPipeline, Time};
 use crate::brokers::interface::Capabilities;
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState;
+use crate::resources::{DlqReplay, RetryPipeline, Time};
 
 /// The facts of one reconciliation. Facts that cost a request are read only in the stage that uses them.
 #[derive(Clone, Debug)]

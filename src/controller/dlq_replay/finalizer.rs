@@ -5,9 +5,9 @@ use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 
-use crate::api::DlqReplay;
-use crate::api::annotations::{HAS_RUN, REPLAY_FINALIZER};
 use crate::controller::api_server::{WriteError, set_finalizers, written};
+use crate::resources::DlqReplay;
+use crate::resources::annotations::{HAS_RUN, REPLAY_FINALIZER};
 
 pub(super) fn has(object: &DlqReplay) -> bool {
     object.finalizers().iter().any(|finalizer| finalizer == REPLAY_FINALIZER)

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::history::spec_hash;
-use crate::api::{DlqReplay, Finding, RetryPipeline, Severity};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
+use crate::resources::{DlqReplay, Finding, RetryPipeline, Severity};
 
 /// The ConfigMap, and its key for the concatenated hashes, oldest first.
 const NAME: &str = "redrive-finished-replays";

@@ -7,9 +7,9 @@ use super::decision::current_plan;
 use super::facts::ReplayFacts;
 use super::finished_replays::FinishedReplays;
 use super::{ReplayError, approval, decoded, finalizer, line, refusal, resolve, uid};
-use crate::api::DlqReplay;
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
+use crate::resources::DlqReplay;
 
 /// Reads the replay again, and the facts that its stage depends on.
 pub(super) async fn gather<'a>(

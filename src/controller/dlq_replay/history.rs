@@ -10,12 +10,12 @@ use redrive_replay::capabilities::Capabilities;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
-use crate::api::annotations::HAS_RUN;
-use crate::api::{
-    AdmittedBy, DlqReplay, DlqReplaySpec, HourlyMoves, ReplayRecord, RetryPipeline, RetryPipelineStatus, Time,
-};
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::patch_status::{patch_status, set};
+use crate::resources::annotations::HAS_RUN;
+use crate::resources::{
+    AdmittedBy, DlqReplay, DlqReplaySpec, HourlyMoves, ReplayRecord, RetryPipeline, RetryPipelineStatus, Time,
+};
 
 /// Replays with a full record.
 const MAX_RECORDS: usize = 50;
@@ -198,7 +198,7 @@ pub(super) async fn remember(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::conditions::{ReplayReason, now};
+    use crate::resources::conditions::{ReplayReason, now};
 
     fn record(number: usize) -> ReplayRecord {
         ReplayRecord {
@@ -221,7 +221,8 @@ mod tests {
 
     #[test]
     fn earlier_discard_with_a_ledger_claims_no_deletion() {
-        let discard = ReplayRecord { operation: Some(crate::api::ReplayOperation::Discard), ..record(0) };
+        let discard =
+            ReplayRecord { operation: Some(crate::resources::ReplayOperation::Discard), ..record(0) };
         let status = RetryPipelineStatus {
             replays: vec![discard.clone()],
             ledger: Some(Default::default()),

@@ -11,8 +11,8 @@ use kube::ResourceExt;
 use parking_lot::Mutex;
 
 use super::{finalizer, history};
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
 
 /// Namespace and name of a pipeline.
 type ReplayedPipeline = (String, String);
@@ -162,9 +162,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::api::annotations::REPLAY_FINALIZER;
-    use crate::api::conditions::Time;
-    use crate::api::{ProgressState, ReplayProgress};
+    use crate::resources::annotations::REPLAY_FINALIZER;
+    use crate::resources::conditions::Time;
+    use crate::resources::{ProgressState, ReplayProgress};
 
     fn replay(name: &str, pipeline: &str, status: Value) -> DlqReplay {
         serde_json::from_value(json!({

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redrive_replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::notes::RETRY_QUEUE_CHECK;
 use tokio_util::sync::CancellationToken;
@@ -12,13 +12,13 @@ use tokio_util::sync::CancellationToken;
 use super::planning::PlanFailure;
 use super::stored_plans::WITHHELD_CHECK;
 use super::{decoded, line, recovery_inputs, resolve};
-use crate::api::conditions::{ReplayReason, cut};
-use crate::api::{DlqReplay, Finding, MAX_FINDING, MessageKey, ReplayPlan, RetryPipeline, Severity};
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::replay_worker::plan;
 use crate::replay_worker::plan::NewPlan;
+use crate::resources::conditions::{ReplayReason, cut};
+use crate::resources::{DlqReplay, Finding, MAX_FINDING, MessageKey, ReplayPlan, RetryPipeline, Severity};
 
 /// How long one attempt waits for the end of a round.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(60);

@@ -10,9 +10,9 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::Time;
-use crate::api::conditions::{ReplayReason, now};
 use crate::replay_worker::plan::NewPlan;
+use crate::resources::Time;
+use crate::resources::conditions::{ReplayReason, now};
 
 /// The maximum number of concurrent plans.
 const CONCURRENCY: u32 = 2;

@@ -8,9 +8,9 @@ use parking_lot::Mutex;
 use redrive_replay::message::fingerprint::Fingerprint;
 
 use super::decoded;
-use crate::api::{DlqReplay, RetryPipeline};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
+use crate::resources::{DlqReplay, RetryPipeline};
 
 type MessageSet = Arc<HashSet<Fingerprint>>;
 

@@ -2,8 +2,8 @@
 
 use kube::ResourceExt;
 
-use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
-use crate::api::{AuditLevel, DlqReplay, Finding, RecoveryState, ReplayPlan, RetryPipeline, Severity};
+use crate::resources::conditions::{PipelineCondition, PipelineReason, ReplayReason};
+use crate::resources::{AuditLevel, DlqReplay, Finding, RecoveryState, ReplayPlan, RetryPipeline, Severity};
 
 /// The maximum number of findings that one message names.
 const MAX_NAMED_FINDINGS: usize = 4;

@@ -10,13 +10,13 @@ use redrive_topology::rights::UsedName;
 
 use super::ReplayError;
 use super::verifiability::{self, Verifiability};
-use crate::api::conditions::PipelineReason;
-use crate::api::{DlqReplay, ReplayTo, RetryPipeline};
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::retry_pipeline::{ResolveError, check_also, replay_endpoint};
+use crate::resources::conditions::PipelineReason;
+use crate::resources::{DlqReplay, ReplayTo, RetryPipeline};
 
 /// The pipeline of a replay as the API server has it now, or `None` if it does not exist.
 pub(super) async fn pipeline(

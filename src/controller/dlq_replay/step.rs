@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::approval::Allowance;
 use super::conditions::ReplayConditionUpdate;
-use crate::api::ReplayRecord;
-use crate::api::conditions::ReplayReason;
 use crate::replay_worker::plan::NewPlan;
+use crate::resources::ReplayRecord;
+use crate::resources::conditions::ReplayReason;
 
 /// The next step of a replay.
 #[derive(Clone, Debug, PartialEq)]

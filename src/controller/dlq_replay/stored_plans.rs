@@ -13,9 +13,9 @@ use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::words::BrokerWords;
 
 use super::uid;
-use crate::api::{DlqReplay, Finding, ReplayOperation, ReplayPlan, Severity};
 use crate::controller::api_server::{WriteError, written};
 use crate::kubernetes::replay::job::{LABEL_NAME, LABEL_NAMESPACE};
+use crate::resources::{DlqReplay, Finding, ReplayOperation, ReplayPlan, Severity};
 
 const KEY: &str = "fingerprints";
 

@@ -8,8 +8,8 @@ use super::super::events::EventKind;
 use super::super::patch_status::{patch_status, steps};
 use super::changes;
 use super::conditions::{self, ReplayConditionUpdate, ReplayPhase};
-use crate::api::conditions::{ReplayReason, now};
-use crate::api::{DlqReplay, DlqReplayStatus};
+use crate::resources::conditions::{ReplayReason, now};
+use crate::resources::{DlqReplay, DlqReplayStatus};
 
 /// The fields of the status that the worker writes.
 const WORKER_FIELDS: [&str; 1] = ["progress"];

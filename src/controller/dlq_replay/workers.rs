@@ -2,10 +2,10 @@
 
 use kube::ResourceExt;
 
-use crate::api::DlqReplay;
 use crate::kubernetes::replay::in_process::InProcessWorkers;
 use crate::kubernetes::replay::job::{JobError, Jobs};
 use crate::kubernetes::replay::{WorkerInput, WorkerState};
+use crate::resources::DlqReplay;
 
 /// The workers of all replays.
 pub(super) enum ReplayWorkers {

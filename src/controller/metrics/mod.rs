@@ -17,11 +17,11 @@ use redrive_topology::desired::QueuePurpose;
 use super::Context;
 use super::queue_metrics::QueueNumbers;
 use super::retry_pipeline::DriftNumbers;
-use crate::api::{
+use crate::ops::metrics::family;
+use crate::resources::{
     Bucket, CauseCount, CollectorStatus, Condition, DeadLetterSurvey, DlqReplay, ProgressState,
     RecoveryStatus, RetryPipeline, TargetKind, Time,
 };
-use crate::ops::metrics::family;
 
 /// Collects the metrics of all resources of one controller.
 pub(super) struct Resources(pub(super) Weak<Context>);

@@ -4,11 +4,11 @@ use redrive_replay::recovery::retry_breaker::RetryBreaker;
 use redrive_replay::recovery::traffic::TrafficHistory;
 use redrive_topology::consumers::{BlindSpot, ConsumerVerdict};
 
-use crate::api::conditions::ReplayReason;
-use crate::api::{
+use crate::controller::consumer_verdicts::LastConsumerCheck;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{
     BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
 };
-use crate::controller::consumer_verdicts::LastConsumerCheck;
 
 /// The state that the status reports.
 pub(super) fn current(pipeline: &RetryPipeline) -> Option<&BreakerStatus> {

@@ -13,10 +13,10 @@ use redrive_replay::selection::classifier::ReplayClassifier;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::{DlqReplay, RetryPipeline, UndatedMessages};
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
 use crate::replay_worker::clock::epoch_millis;
 use crate::replay_worker::plan::build_classifier;
+use crate::resources::{DlqReplay, RetryPipeline, UndatedMessages};
 
 /// What a count needs to know from the state of recovery.
 #[derive(Clone, Debug, Default)]

@@ -10,9 +10,9 @@ use redrive_topology::pipeline::REPLAY_LIMIT_CATEGORY;
 use sha2::{Digest, Sha256};
 
 use super::explanation::{self, describe_time, to_time};
-use crate::api::annotations::RECOVERY_OF;
-use crate::api::conditions::{ReplayReason, shortened};
-use crate::api::{
+use crate::resources::annotations::RECOVERY_OF;
+use crate::resources::conditions::{ReplayReason, shortened};
+use crate::resources::{
     BreakerMode, DlqReplay, QueueRole, Recovery, RecoveryOverload, RecoveryState, RecoveryStatus,
     ReplayRecovery, RetryMode, RetryPipeline, Time, timestamp,
 };

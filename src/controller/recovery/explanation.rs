@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use redrive_replay::recovery::timing::RecoveryTiming;
 use redrive_replay::selection::schedule::GiveUpReason;
 
-use crate::api::{GivenUpMessages, RecoveryStatus, Time, timestamp};
+use crate::resources::{GivenUpMessages, RecoveryStatus, Time, timestamp};
 
 /// Rounds up, because the status has whole seconds.
 pub(super) fn to_time(millis: u64) -> Option<Time> {

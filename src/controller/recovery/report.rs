@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
-use crate::api::conditions::shortened;
-use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
+use crate::resources::conditions::shortened;
+use crate::resources::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
 /// Writes nothing if the status is the same.
 pub(super) async fn save(

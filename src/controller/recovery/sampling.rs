@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use redrive_replay::recovery::traffic::TrafficSample;
-use redrive_replay::run::thresholds::STATISTICS_INTERVAL;
+use redrive_replay::settings::thresholds::STATISTICS_INTERVAL;
 use tokio::time::{Instant, sleep_until};
 
-use crate::api::{QueueRole, RetryPipeline};
 use crate::brokers::interface::{BrokerError, QueueObserver};
 use crate::replay_worker::clock::epoch_millis;
+use crate::resources::{QueueRole, RetryPipeline};
 
 /// The minimum time between two samples on one broker.
 const SAMPLE_SPACING: Duration = Duration::from_millis(50);

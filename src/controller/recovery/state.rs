@@ -11,22 +11,22 @@ use redrive_replay::recovery::retry_breaker::RetryBreaker;
 use redrive_replay::recovery::timing::{AttemptResult, RecoveryTiming};
 use redrive_replay::recovery::traffic::TrafficHistory;
 use redrive_replay::recovery::usual_traffic::UsualTraffic;
-use redrive_replay::run::thresholds::{
+use redrive_replay::settings::thresholds::{
     HOLD_TIME, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TICK, WINDOW,
 };
-use redrive_replay::run::{millis, to_epoch_millis};
+use redrive_replay::settings::{millis, to_epoch_millis};
 
 use super::breaker;
 use super::count::{CountRequest, CountedDeadLetters, OldUndated};
 use super::decision::{Blockage, RecoveryFacts, RecoveryStep, UNREADABLE, decide};
 use super::explanation::to_time;
 use super::sampling::PipelineSample;
-use crate::api::conditions::ReplayReason;
-use crate::api::{
-    DlqReplay, RecoveryOverload, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time, timestamp,
-};
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::controller::consumer_verdicts::LastConsumerCheck;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{
+    DlqReplay, RecoveryOverload, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time, timestamp,
+};
 
 /// What follows from one generation of a pipeline's spec.
 struct CheckedRule {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt};
-use redrive_replay::run::thresholds::TICK;
+use redrive_replay::settings::thresholds::TICK;
 use serde_json::json;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
@@ -18,7 +18,6 @@ use super::decision::RecoveryStep;
 use super::report;
 use super::sampling::{PipelineSample, PipelineSampler, SampleTurns};
 use super::state::PipelineRecovery;
-use crate::api::{DlqReplay, RetryPipeline};
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
@@ -27,6 +26,7 @@ use crate::controller::dlq_replay::{recovery_inputs, resolve};
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::retry_pipeline::{current, uid};
 use crate::replay_worker::clock::epoch_millis;
+use crate::resources::{DlqReplay, RetryPipeline};
 
 type CountResult = Result<CountedDeadLetters, ScanError>;
 

@@ -4,7 +4,7 @@ use redrive_topology::model::ObjectKey;
 use redrive_topology::ownership::Inventory;
 use serde_json::{Map, Value, json};
 
-use crate::api::{JsonObject, RetryPipeline, RetryPipelineSpec, SourceBinding};
+use crate::resources::{JsonObject, RetryPipeline, RetryPipelineSpec, SourceBinding};
 
 /// The fields that determine the objects on the broker.
 const PARTS: [&str; 5] = ["source", "retry", "deadLetter", "settings", "mergePolicy"];

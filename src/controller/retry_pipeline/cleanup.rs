@@ -26,9 +26,9 @@ use super::removal::{Deletion, RemovalStep};
 use super::{
     conditions, deletion_backoff_key, finalizer, freshness, inventory, report, resolve, update_status,
 };
-use crate::api::annotations::RELEASE;
-use crate::api::conditions::{PipelineReason, now};
-use crate::api::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
+use crate::resources::annotations::RELEASE;
+use crate::resources::conditions::{PipelineReason, now};
+use crate::resources::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
 
 /// The next action of a deletion.
 enum CleanupNext {

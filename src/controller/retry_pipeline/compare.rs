@@ -21,10 +21,10 @@ use super::conditions::describe_error;
 use super::drift::{blocked_drift, repairable_drift};
 use super::prepared::PreparedPipeline;
 use super::state::{DetectedDrift, PipelineState};
-use crate::api::annotations::ALLOW_RECREATE;
-use crate::api::{DriftAction, DriftPolicy};
 use crate::controller::claims::QueueClaims;
 use crate::controller::vhost::{Observation, VhostError, VhostState};
+use crate::resources::annotations::ALLOW_RECREATE;
+use crate::resources::{DriftAction, DriftPolicy};
 
 /// The result of a comparison.
 pub(super) struct Comparison {

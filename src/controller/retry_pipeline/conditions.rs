@@ -9,11 +9,11 @@ use redrive_topology::validate::Unsupported;
 
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
-use crate::api::conditions::{PipelineCondition, PipelineReason, put, shortened};
-use crate::api::field_phrase::FieldPhrase;
-use crate::api::{Broker, Condition, RetryPipeline};
 use crate::brokers::interface::BrokerError;
 use crate::controller::vhost::VhostError;
+use crate::resources::conditions::{PipelineCondition, PipelineReason, put, shortened};
+use crate::resources::field_phrase::FieldPhrase;
+use crate::resources::{Broker, Condition, RetryPipeline};
 
 /// The maximum number of findings that one message lists.
 const NAMED: usize = 4;
@@ -373,7 +373,7 @@ mod tests {
     use k8s_openapi::jiff::Timestamp;
 
     use super::*;
-    use crate::api::Time;
+    use crate::resources::Time;
 
     #[test]
     fn the_transition_time_moves_only_with_the_status() {

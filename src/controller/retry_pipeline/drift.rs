@@ -6,8 +6,8 @@ use redrive_topology::plan::{Blocked, BlockedBy};
 use redrive_topology::queue_troubles::QueueTrouble;
 
 use super::state::DetectedDrift;
-use crate::api::DriftAction;
 use crate::controller::broker_events::ChangeFeed;
+use crate::resources::DriftAction;
 
 /// Adds the findings whose objects `known` does not name yet.
 pub(super) fn add_drift(known: &mut Vec<DetectedDrift>, findings: &[DetectedDrift]) {

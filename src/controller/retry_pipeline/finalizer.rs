@@ -9,8 +9,8 @@ use kube::ResourceExt;
 use super::super::Context;
 use super::super::api_server::{WriteError, set_finalizers};
 use super::freshness;
-use crate::api::RetryPipeline;
-use crate::api::annotations::CLEANUP_FINALIZER;
+use crate::resources::RetryPipeline;
+use crate::resources::annotations::CLEANUP_FINALIZER;
 
 /// Immediate attempts to remove the finalizer, before the usual backoff.
 const ATTEMPTS: usize = 3;

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use super::super::Context;
 use super::super::api_server::{WriteError, written};
 use super::uid;
-use crate::api::RetryPipeline;
+use crate::resources::RetryPipeline;
 
 /// The resource version of the operator's last status write, by UID.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use redrive_topology::model::{Args, BindingSpec, ObjectKey};
 use redrive_topology::ownership::{Inventory, ObjectRecord, RecordState};
 
-use crate::api::{InventoryEntry, InventoryState, ObjectKind, RetryPipeline};
+use crate::resources::{InventoryEntry, InventoryState, ObjectKind, RetryPipeline};
 
 /// The inventory in a pipeline's status.
 pub(crate) fn read(object: &RetryPipeline) -> Inventory {
@@ -105,7 +105,7 @@ impl<'a> Group<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::RetryPipelineStatus;
+    use crate::resources::RetryPipelineStatus;
 
     #[test]
     fn an_inventory_reads_back_as_it_was_written() {

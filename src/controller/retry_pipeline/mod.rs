@@ -62,9 +62,9 @@ use super::events::EventKind;
 use super::pipeline_name::PipelineName;
 use super::vhost::{Observation, OwnObjects, VhostError, VhostReader, VhostState};
 use super::{Context, GuardedPipeline, backoff};
-use crate::api::RetryPipeline;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::ops::metrics::ReconcileResult;
+use crate::resources::RetryPipeline;
 
 /// The maximum number of write rounds. A pipeline needs fewer: build, switch over, remove.
 const MOST_WRITES: usize = 5;

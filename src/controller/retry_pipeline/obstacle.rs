@@ -6,9 +6,9 @@ use jiff::Timestamp;
 use redrive_topology::validate::Problem;
 
 use super::resolve;
-use crate::api::RetryPipeline;
 use crate::brokers::interface::BrokerError;
 use crate::controller::vhost::VhostError;
+use crate::resources::RetryPipeline;
 
 /// What keeps a pipeline from being declared, as its conditions will report it.
 #[derive(Debug)]

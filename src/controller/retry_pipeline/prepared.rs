@@ -9,7 +9,7 @@ use redrive_topology::spec::Identity;
 use redrive_topology::validate::{Pipeline, Problem, validate};
 
 use super::{applied, inventory, takeover, uid};
-use crate::api::{ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec};
+use crate::resources::{ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec};
 
 /// A pipeline to compare with its vhost.
 pub(crate) struct PreparedPipeline {

@@ -12,12 +12,12 @@ use redrive_topology::spec::Identity;
 use super::obstacle::Obstacle;
 use super::prepared::identity;
 use super::{changed_broker, inventory, uid};
-use crate::api::RetryPipeline;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::controller::Context;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{EmptinessProof, Observation, VhostError, VhostReader};
+use crate::resources::RetryPipeline;
 
 /// The maximum number of write rounds. A step needs fewer.
 const MOST_WRITES: usize = 5;

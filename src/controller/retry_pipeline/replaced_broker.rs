@@ -12,10 +12,10 @@ use kube::ResourceExt;
 use super::super::Context;
 use super::super::api_server::WriteError;
 use super::{conditions, freshness, report, resolve, update_status};
-use crate::api::RetryPipeline;
-use crate::api::annotations::ACCEPT_BROKER;
-use crate::api::conditions::PipelineReason;
 use crate::kubernetes::rabbitmq_cluster::resource_of;
+use crate::resources::RetryPipeline;
+use crate::resources::annotations::ACCEPT_BROKER;
+use crate::resources::conditions::PipelineReason;
 
 /// Clears the previous broker's records from the status if the broker was replaced. Returns the updated resource.
 pub(super) async fn forget_replaced_broker(

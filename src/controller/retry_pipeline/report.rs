@@ -17,8 +17,8 @@ use super::drift::add_drift;
 use super::obstacle::Obstacle;
 use super::state::{DetectedDrift, PipelineState};
 use super::{inventory, uid, update_status};
-use crate::api::conditions::{PipelineCondition, PipelineReason};
-use crate::api::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
+use crate::resources::conditions::{PipelineCondition, PipelineReason};
+use crate::resources::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
 
 /// The maximum number of findings that wait to be reported. The next check finds unrepaired drift again.
 const MOST_UNREPORTED: usize = 256;

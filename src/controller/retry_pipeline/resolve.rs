@@ -9,8 +9,6 @@ use redrive_topology::validate::Pipeline;
 use super::super::Context;
 use super::super::secrets::{self, SecretKey};
 use super::secret_grants::{self, SecretGrantError};
-use crate::api::conditions::PipelineReason;
-use crate::api::{Broker, RetryPipeline};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError, external_id};
@@ -18,6 +16,8 @@ use crate::kubernetes::rabbitmq_cluster;
 use crate::kubernetes::rabbitmq_cluster::{
     ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
 };
+use crate::resources::conditions::PipelineReason;
+use crate::resources::{Broker, RetryPipeline};
 
 /// Why the broker of a pipeline can't be found, or may not be used by it.
 #[derive(Debug, thiserror::Error)]

@@ -4,7 +4,7 @@
 
 use redrive_topology::rights::{Grants, Malformed, UsedName};
 
-use crate::api::annotations::GRANTS;
+use crate::resources::annotations::GRANTS;
 
 /// Why a namespace may not use a topic or queue with a Secret.
 #[derive(Debug, thiserror::Error)]

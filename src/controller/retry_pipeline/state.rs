@@ -12,8 +12,8 @@ use redrive_topology::retired_queues::RetiredQueue;
 use redrive_topology::validate::Unsupported;
 use redrive_topology::warnings::SpecWarning;
 
-use crate::api::{DriftAction, UnlistedBinding};
 use crate::controller::broker_events::Detection;
+use crate::resources::{DriftAction, UnlistedBinding};
 
 /// The state of a pipeline on its broker.
 #[derive(Debug)]

@@ -12,12 +12,12 @@ use sha2::{Digest, Sha256};
 
 use super::obstacle::Obstacle;
 use super::uid;
-use crate::api::RetryPipeline;
-use crate::api::annotations::TAKE_OVER;
-use crate::api::conditions::{cut, now};
 use crate::controller::Context;
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
+use crate::resources::RetryPipeline;
+use crate::resources::annotations::TAKE_OVER;
+use crate::resources::conditions::{cut, now};
 
 /// The longest UID that a status holds. Any user of the broker can write a marker with a longer one.
 const MAX_UID: usize = 64;

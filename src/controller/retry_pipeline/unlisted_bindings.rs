@@ -20,11 +20,11 @@ use serde_json::json;
 use super::Reconciliation;
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
-use crate::api::conditions::PipelineReason;
-use crate::api::{DriftPolicy, RetryPipeline, UnlistedBinding};
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
 use crate::controller::vhost::{VhostError, VhostState};
+use crate::resources::conditions::PipelineReason;
+use crate::resources::{DriftPolicy, RetryPipeline, UnlistedBinding};
 
 /// The unlisted bindings of one pipeline.
 #[derive(Debug, Default)]

@@ -16,15 +16,15 @@ use serde_json::json;
 use super::conditions::{self, ConditionUpdate};
 use super::state::{DetectedDrift, PipelineState};
 use super::{applied, inventory, takeover};
-use crate::api::conditions::{PipelineCondition, now, shortened};
-use crate::api::{
+use crate::controller::api_server::WriteError;
+use crate::controller::broker_events::Detection;
+use crate::controller::patch_status::{self, patch_status, set};
+use crate::resources::conditions::{PipelineCondition, now, shortened};
+use crate::resources::{
     ChosenQueueType, ContractQueue, DeadLetterOwnership, DetectionMode, Drift, DriftDetection, DriftFinding,
     Duration, Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth, QueueRole, RetryMode,
     RetryPipeline, RetryPipelineStatus, Settings,
 };
-use crate::controller::api_server::WriteError;
-use crate::controller::broker_events::Detection;
-use crate::controller::patch_status::{self, patch_status, set};
 
 /// Keys of the status that replays, surveys and recovery write, and that must not be overwritten.
 const OF_OTHERS: [&str; 5] = ["replays", "earlierReplays", "earlierUnapproved", "deadLetters", "recovery"];
@@ -76,7 +76,7 @@ pub(super) fn status_after(
     // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
     let millis = found.stretched_interval.and_then(|interval| i64::try_from(interval.as_millis()).ok());
-    status.stretched_poll_interval = millis.map(crate::api::Duration::from_millis);
+    status.stretched_poll_interval = millis.map(crate::resources::Duration::from_millis);
     status.unlisted_bindings.clone_from(&found.unlisted);
     status.retries_paused = found.has_paused_retries;
     status.cleanup = None;

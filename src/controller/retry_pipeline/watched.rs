@@ -13,12 +13,12 @@ use redrive_topology::queue_troubles::StoredQueueProblem;
 use super::cleanup::is_about_to_delete;
 use super::conditions::reported_mistake;
 use super::inventory;
-use crate::api::conditions::{PipelineCondition, PipelineReason};
-use crate::api::{ChosenQueueType, Ownership, QueueRole, RetryMode, RetryPipeline};
 use crate::controller::GuardedPipeline;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{Pipelines, ReportedProblems, WatchedQueues};
 use crate::controller::watching::ListedNamespaces;
+use crate::resources::conditions::{PipelineCondition, PipelineReason};
+use crate::resources::{ChosenQueueType, Ownership, QueueRole, RetryMode, RetryPipeline};
 
 /// The pipelines that are watched.
 pub(crate) struct WatchedPipelines {

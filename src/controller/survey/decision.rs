@@ -9,8 +9,8 @@ use redrive_replay::cause::sketch::TopValues;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::words::BrokerWords;
 
-use crate::api::conditions::shortened;
-use crate::api::{self, CauseCount, DeadLetterSurvey, RetryPipeline, Time, buckets, timestamp};
+use crate::resources::conditions::shortened;
+use crate::resources::{self, CauseCount, DeadLetterSurvey, RetryPipeline, Time, buckets, timestamp};
 
 /// The maximum number of causes, and of error types, that a status lists.
 const MAX_LISTED: usize = 10;
@@ -122,7 +122,7 @@ pub(super) fn status(
         messages: i64::try_from(messages).ok(),
         work_queue_unknown: i64::try_from(unknown).ok().filter(|count| *count > 0),
         oldest: histogram.oldest.and_then(timestamp).map(Time),
-        retention: retention.filter(|millis| *millis > 0).map(api::Duration::from_millis),
+        retention: retention.filter(|millis| *millis > 0).map(resources::Duration::from_millis),
         top_cause: causes.first().map(share),
         causes,
         error_types: buckets(&most_frequent(histogram.error_types)),

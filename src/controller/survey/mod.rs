@@ -20,10 +20,10 @@ use super::dlq_identity::{DlqIdentity, needs_queue};
 use super::dlq_replay::resolve;
 use super::patch_status::{patch_status, set};
 use super::retry_pipeline::uid;
-use crate::api::conditions::now;
-use crate::api::{DeadLetterSurvey, RetryPipeline};
 use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, ScanError};
 use crate::replay_worker::survey::count_causes;
+use crate::resources::conditions::now;
+use crate::resources::{DeadLetterSurvey, RetryPipeline};
 
 /// The interval between checks for queues that are due. A check reads only in-memory state.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);

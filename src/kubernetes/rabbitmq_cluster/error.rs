@@ -3,8 +3,8 @@
 use std::fmt;
 
 use super::facts::ClusterName;
-use crate::api::conditions::PipelineReason;
 use crate::brokers::rabbitmq::EndpointError;
+use crate::resources::conditions::PipelineReason;
 
 /// Why the broker of a RabbitmqCluster can't be resolved.
 #[derive(Debug, thiserror::Error)]

@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde::Deserialize;
 
-use crate::api::annotations::{AMQP_URI, GRANTS, OPERATOR_CONNECTION_URI, TOPOLOGY_ALLOWED_NAMESPACES};
+use crate::resources::annotations::{AMQP_URI, GRANTS, OPERATOR_CONNECTION_URI, TOPOLOGY_ALLOWED_NAMESPACES};
 
 /// The resource of the cluster operator.
 pub(crate) fn resource() -> ApiResource {

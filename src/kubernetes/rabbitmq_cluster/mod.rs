@@ -24,8 +24,8 @@ use locate::{ClusterData, ClusterReferences, SecretData};
 use parking_lot::Mutex;
 pub(crate) use rights::{check_names, check_namespace};
 
-use crate::api::{Broker, RetryPipeline};
 use crate::brokers::rabbitmq::Endpoint;
+use crate::resources::{Broker, RetryPipeline};
 
 /// The cluster that a pipeline refers to, if it refers to one.
 pub(crate) fn resource_of(object: &RetryPipeline) -> Option<ClusterName> {

@@ -8,7 +8,7 @@ use redrive_topology::rights::{Grants, Missing, UsedName, lists_namespace};
 
 use super::error::ClusterError;
 use super::facts::ClusterFacts;
-use crate::api::annotations::{GRANTS, TOPOLOGY_ALLOWED_NAMESPACES};
+use crate::resources::annotations::{GRANTS, TOPOLOGY_ALLOWED_NAMESPACES};
 
 /// The maximum number of names that a message lists.
 const NAMED: usize = 4;

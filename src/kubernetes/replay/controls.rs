@@ -1,15 +1,15 @@
 //! The controls of a running worker, from live edits of the replay and from what its pipeline allows. Pure.
 
 use kube::ResourceExt;
-use redrive_replay::run::{ReplayControls, RunGuard, RunPace};
+use redrive_replay::settings::{ReplayControls, RunGuard, RunPace};
 
-use crate::api::annotations::TEST_NOW;
-use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason, cut};
-use crate::api::field_phrase::FieldPhrase;
-use crate::api::{
+use crate::replay_worker::store::{Directive, RequestedEnd};
+use crate::resources::annotations::TEST_NOW;
+use crate::resources::conditions::{PipelineCondition, PipelineReason, ReplayReason, cut};
+use crate::resources::field_phrase::FieldPhrase;
+use crate::resources::{
     AuditLevel, Broker, DlqReplay, DlqReplaySpec, MAX_PLAN_VALUE, ReplayPolicy, ReplayTo, RetryPipeline,
 };
-use crate::replay_worker::store::{Directive, RequestedEnd};
 
 /// Whether an edit asks for the test messages: a user has resumed the replay, or set the annotation.
 pub(super) fn requests_test(before: &DlqReplay, after: &DlqReplay) -> bool {
@@ -160,7 +160,7 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
 mod tests {
     use std::time::Duration;
 
-    use redrive_replay::run::RunCanary;
+    use redrive_replay::settings::RunCanary;
     use serde_json::{Value, json};
 
     use super::*;
@@ -298,7 +298,7 @@ mod tests {
         assert_eq!(end(None, Some(&free)), ReplayReason::Cancelled);
         assert_eq!(end(Some(&plain), None), ReplayReason::Stopped);
         let mut deleted = plain.clone();
-        deleted.metadata.deletion_timestamp = Some(crate::api::conditions::now());
+        deleted.metadata.deletion_timestamp = Some(crate::resources::conditions::now());
         assert_eq!(end(Some(&deleted), Some(&free)), ReplayReason::Cancelled);
     }
 

@@ -14,8 +14,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::WorkerState;
 use super::worker::{KubernetesWorkerError, WorkerInput, work};
-use crate::api::DlqReplay;
 use crate::replay_worker::WorkerEnd;
+use crate::resources::DlqReplay;
 
 /// Failures until a run is given up.
 const MAX_FAILURES: u32 = 6;

@@ -12,8 +12,8 @@ use tokio::sync::watch;
 
 use super::controls::{directive, has_open_test_request, requests_test};
 use super::follow::follow;
-use crate::api::{DlqReplay, ReplayProgress, RetryPipeline};
 use crate::replay_worker::store::{Directive, ReplayStore, StoreError};
+use crate::resources::{DlqReplay, ReplayProgress, RetryPipeline};
 
 /// The field manager of a worker.
 const MANAGER: &str = "redrive-worker";

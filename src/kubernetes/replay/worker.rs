@@ -7,13 +7,11 @@ use jiff::Timestamp;
 use kube::{Api, Client, ResourceExt};
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReadResources;
+use redrive_replay::settings::ReadResources;
 use tokio_util::sync::CancellationToken;
 
 use super::controls::{in_force, is_checked_by_operator};
 use super::store::KubernetesStore;
-use crate::api::conditions::ReplayReason;
-use crate::api::{AdmittedBy, AuditLevel, DlqReplay, InvalidRun, ReplayOperation, RetryMode, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::endpoint::BrokerEndpoint;
@@ -21,6 +19,10 @@ use crate::replay_worker;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{
+    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, ReplayOperation, RetryMode, RetryPipeline,
+};
 
 /// The maximum number of reads while the worker waits for the operator to check an edit of the pipeline.
 const READ_ATTEMPTS: usize = 5;

@@ -2,8 +2,8 @@
 
 mod run;
 
-pub use redrive_replay::run::ReplayControls;
 pub use redrive_replay::selection::classifier::MessageClassifier;
+pub use redrive_replay::settings::ReplayControls;
 
 #[allow(deprecated, reason = "the released path of the wrapper")]
 pub use self::run::{Assignment, Journal, run};

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use redrive_replay::edit::EditRecord;
 use redrive_replay::message::{HeaderTable, HeaderValue};
-use redrive_replay::run::from_epoch_millis;
+use redrive_replay::settings::from_epoch_millis;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use crate::api::ReplayOperation;
-use crate::api::conditions::cut;
 use crate::replay_worker::transfer::{MovedMessage, audited};
+use crate::resources::ReplayOperation;
+use crate::resources::conditions::cut;
 
 /// The version of the schema of records.
 const VERSION: u32 = 1;

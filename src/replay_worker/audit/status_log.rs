@@ -10,7 +10,7 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 
 use super::record::AuditRecord;
-use crate::api::MAX_AUDIT_BYTES;
+use crate::resources::MAX_AUDIT_BYTES;
 
 const FINAL_BLOCK: [u8; 2] = [3, 0];
 

@@ -8,7 +8,7 @@ use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::words::BrokerWords;
 
-use crate::api::{CauseCount, Finding, ReplayOperation, Severity, timestamp};
+use crate::resources::{CauseCount, Finding, ReplayOperation, Severity, timestamp};
 
 const MAX_NAMES: usize = 3;
 

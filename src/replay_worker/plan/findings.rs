@@ -5,12 +5,12 @@ use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::KeptReason;
-use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::settings::KeptReason;
+use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
 
-use crate::api::conditions::cut;
-use crate::api::{Finding, MAX_FINDING, ReplayPlan, Severity};
+use crate::resources::conditions::cut;
+use crate::resources::{Finding, MAX_FINDING, ReplayPlan, Severity};
 
 /// The finding for messages that the plan's read has missed.
 pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";

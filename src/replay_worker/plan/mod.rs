@@ -20,11 +20,11 @@ use redrive_replay::plan::preflight::{
 };
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::plan::{self, PlannedReplay};
-use redrive_replay::run::{ReplayTarget, RunFence};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::log_scope::LogScope;
 use redrive_replay::selection::message_groups::GroupScope;
 use redrive_replay::selection::{CompiledSelection, ExpressionError};
+use redrive_replay::settings::{ReplayTarget, RunFence};
 use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
@@ -36,10 +36,10 @@ use self::findings::{
 };
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
-use crate::api::{Duration, Finding, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
 use crate::brokers::interface::{
     CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
 };
+use crate::resources::{Duration, Finding, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
 
 /// The room for findings that are added to those of the preflight checks.
 const LATER_FINDINGS: usize = 8;

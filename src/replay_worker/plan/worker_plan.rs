@@ -6,11 +6,11 @@ use jiff::Timestamp;
 use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 
 use super::LATER_FINDINGS;
-use crate::api::{MAX_PLAN_ITEMS, ReplayPlan};
 use crate::brokers::interface::Broker;
+use crate::resources::{MAX_PLAN_ITEMS, ReplayPlan};
 
 /// Everything about a replay that does not change while a worker runs.
 pub(crate) struct WorkerPlan {

@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::messages::{PlanChecklist, PlanPosition};
-use redrive_replay::run::{KeptReason, MessageDecision, RunFence};
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::settings::{KeptReason, MessageDecision, RunFence};
 
-use crate::api::{ReplayProgress, StayReason, StayedMessages};
 use crate::replay_worker::transfer::UnmovedMessages;
+use crate::resources::{ReplayProgress, StayReason, StayedMessages};
 
 /// Counts the planned messages of a queue that have not moved.
 pub(in crate::replay_worker) struct RemainingMessages {

@@ -2,14 +2,14 @@
 
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
-use redrive_replay::run::ReplayTarget;
-use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::settings::ReplayTarget;
+use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
 
-use crate::api::conditions::{ReplayReason, now, shortened};
-use crate::api::{ProgressOutcome, ReplayOperation, ReplayProgress, StayReason};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::store::RequestedEnd;
+use crate::resources::conditions::{ReplayReason, now, shortened};
+use crate::resources::{ProgressOutcome, ReplayOperation, ReplayProgress, StayReason};
 
 /// What is known about planned messages that a leased queue has not delivered.
 const NOT_FOUND: &str = "were not found (hidden or taken by another reader, or expired)";
@@ -238,7 +238,7 @@ fn unread_in_groups(plan: &WorkerPlan) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::run::setting_names::assert_names_no_field;
+    use redrive_replay::settings::setting_names::assert_names_no_field;
 
     use super::*;
 

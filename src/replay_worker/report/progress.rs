@@ -6,17 +6,17 @@ use std::time::Duration;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts};
-use redrive_replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
+use redrive_replay::settings::{RunFence, from_epoch_millis, to_epoch_millis};
 use tokio::time::Instant;
 
-use crate::api;
-use crate::api::conditions::{cut, now, shortened};
-use crate::api::{ByteString, ProgressOutcome, ProgressState, ReplayProgress, Time};
 use crate::brokers::interface::Transfer;
 use crate::replay_worker::audit::{AuditRecord, StatusLog};
 use crate::replay_worker::clock;
 use crate::replay_worker::store::{ReplayStore, StoreError};
 use crate::replay_worker::transfer::{RunReport, SharedChecklist};
+use crate::resources;
+use crate::resources::conditions::{cut, now, shortened};
+use crate::resources::{ByteString, ProgressOutcome, ProgressState, ReplayProgress, Time};
 
 /// The age of the last write after which changes are written without a checkpoint.
 const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
@@ -282,8 +282,11 @@ fn set_counts(progress: &mut ReplayProgress, counts: &Counts) {
 }
 
 /// Truncates the time to seconds. `x-death` has whole seconds too, so the same deaths stay after the fence.
-fn fence_status(fence: RunFence) -> api::Fence {
-    api::Fence { count: i64::try_from(fence.count).unwrap_or(i64::MAX), time: second(fence.timestamp()) }
+fn fence_status(fence: RunFence) -> resources::Fence {
+    resources::Fence {
+        count: i64::try_from(fence.count).unwrap_or(i64::MAX),
+        time: second(fence.timestamp()),
+    }
 }
 
 /// A time in the precision of the status.
@@ -292,11 +295,11 @@ pub(in crate::replay_worker) fn second(time: Timestamp) -> Time {
 }
 
 /// How long the remaining messages take at this rate, in whole seconds.
-fn time_left(messages: i64, rate: f64) -> Option<api::Duration> {
+fn time_left(messages: i64, rate: f64) -> Option<resources::Duration> {
     let messages = u32::try_from(messages.max(0)).ok()?;
     let seconds = (f64::from(messages) / rate).ceil().max(1.0);
     // An estimate of more than ten years is useless.
-    (seconds < 86_400.0 * 3_650.0).then(|| api::Duration::from_secs(seconds as i64))
+    (seconds < 86_400.0 * 3_650.0).then(|| resources::Duration::from_secs(seconds as i64))
 }
 
 #[cfg(test)]
@@ -349,8 +352,8 @@ mod tests {
 
     #[test]
     fn time_left_is_the_remaining_messages_divided_by_the_rate() {
-        assert_eq!(time_left(100, 20.0), Some(api::Duration::from_secs(5)));
-        assert_eq!(time_left(0, 20.0), Some(api::Duration::from_secs(1)));
+        assert_eq!(time_left(100, 20.0), Some(resources::Duration::from_secs(5)));
+        assert_eq!(time_left(0, 20.0), Some(resources::Duration::from_secs(1)));
         assert_eq!(time_left(i64::MAX, 0.1), None);
     }
 }

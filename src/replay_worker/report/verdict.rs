@@ -8,8 +8,8 @@ use redrive_replay::results::returns::ReturnCauses;
 use redrive_replay::words::BrokerWords;
 
 use super::outcome::{outcome, with};
-use crate::api::conditions::{ReplayReason, now};
-use crate::api::{self, ProgressOutcome};
+use crate::resources::conditions::{ReplayReason, now};
+use crate::resources::{self, ProgressOutcome};
 
 /// The result of the check for failures at the end of a replay.
 #[derive(Clone, Debug)]
@@ -118,8 +118,8 @@ pub(in crate::replay_worker) fn with_exits(
     with(ProgressOutcome { result, ..ended }, &format!("not verified: {described}"))
 }
 
-pub(in crate::replay_worker) fn span(time: Duration) -> api::Duration {
-    api::Duration::from_secs(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
+pub(in crate::replay_worker) fn span(time: Duration) -> resources::Duration {
+    resources::Duration::from_secs(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
 }
 
 #[cfg(test)]

@@ -4,11 +4,11 @@ use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::plan::preflight::SCAN_LIMIT_CHECK;
 
 use super::{WorkResult, Worker};
-use crate::api::StayReason;
-use crate::api::conditions::ReplayReason;
 use crate::brokers::interface::Capabilities;
 use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts};
 use crate::replay_worker::report::verdict::with_exits;
+use crate::resources::StayReason;
+use crate::resources::conditions::ReplayReason;
 
 /// One worker, or several that share their last reads of the queue. They have the same queue, limits and controls. Each
 /// list of results is in the order of the workers.

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use redrive_replay::results::progress::{LEASED_COUNT_DELAY, MAX_JOB_TIME};
 use redrive_replay::results::returns::ReleasedQueue;
-use redrive_replay::run::thresholds::STATISTICS_DELAY;
+use redrive_replay::settings::thresholds::STATISTICS_DELAY;
 use tokio::time::Instant;
 
 use super::Worker;
 use super::consumer_watch::{ConsumerReport, MIN_SAMPLE_INTERVAL};
-use crate::api::ProgressState;
-use crate::api::conditions::shortened;
 use crate::replay_worker::report::verdict::{FinalCheck, span};
 use crate::replay_worker::transfer::left_in_queue;
+use crate::resources::ProgressState;
+use crate::resources::conditions::shortened;
 
 /// The interval between reads of the target's settings and of the replayed queue's depth.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3);

@@ -10,7 +10,7 @@ use redrive_replay::engine::ConsumerEvidence;
 use redrive_replay::exits::{ExitEffect, ExitKind, RunDepth};
 use redrive_replay::plan::duration::leaves_no_time_to_wait;
 use redrive_replay::results::returns::EarlierMessages;
-use redrive_replay::run::RunFence;
+use redrive_replay::settings::RunFence;
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;

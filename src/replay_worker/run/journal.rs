@@ -5,10 +5,10 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use redrive_replay::engine::outcome::Checkpoint;
 
-use crate::api::conditions::shortened;
 use crate::replay_worker::audit::{AuditTrail, Recorded};
 use crate::replay_worker::report::progress::Progress;
 use crate::replay_worker::transfer::{JournalError, MovedMessage, TransferJournal};
+use crate::resources::conditions::shortened;
 
 pub(super) struct RunJournal {
     pub(super) trail: AuditTrail,

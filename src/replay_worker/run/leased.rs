@@ -1,11 +1,11 @@
 //! The settings of a run from a leased queue, and the runs that such a queue refuses. Pure.
 
 use redrive_replay::engine::LeasedRun;
-use redrive_replay::run::RunGuard;
+use redrive_replay::settings::RunGuard;
 
-use crate::api::{ProgressState, ReplayOperation, ReplayProgress};
 use crate::brokers::interface::Transfer;
 use crate::replay_worker::plan::WorkerPlan;
+use crate::resources::{ProgressState, ReplayOperation, ReplayProgress};
 
 pub(super) fn to_leased_run(
     plan: &WorkerPlan,

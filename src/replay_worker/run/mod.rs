@@ -45,9 +45,9 @@ use super::report::outcome::{self, outcome};
 use super::report::progress::Progress;
 use super::store::{Directive, ReplayStore, RequestedEnd, StoreError};
 use super::transfer::{RunReport, TransferSteering};
-use crate::api::conditions::{ReplayReason, shortened};
-use crate::api::{ProgressOutcome, ProgressState, ReplayProgress};
 use crate::brokers::interface::{BrokerError, Capabilities, ScanError};
+use crate::resources::conditions::{ReplayReason, shortened};
+use crate::resources::{ProgressOutcome, ProgressState, ReplayProgress};
 
 /// The interval between checks for unsaved progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use redrive_replay::message::Message;
-use redrive_replay::run::RunFence;
+use redrive_replay::settings::RunFence;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{RETRY_DELAY, Worker, WorkerGroup};
-use crate::api::{ProgressState, StayReason};
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, OpenOptions, ScanError};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::report::accounting::{FoundMessages, RemainingMessages, account};
 use crate::replay_worker::transfer::SharedChecklist;
+use crate::resources::{ProgressState, StayReason};
 
 /// How long the last reads wait for the broker or another reader, and how long they may delay a cancellation.
 const GRACE_PERIOD: Duration = Duration::from_secs(15);

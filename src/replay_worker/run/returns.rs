@@ -5,17 +5,17 @@ use redrive_replay::count::Count;
 use redrive_replay::engine::outcome::Checkpoint;
 use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::results::returns::ReturnObservation;
-use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::settings::setting_names::NamedSetting;
 use tokio_util::sync::CancellationToken;
 
 use super::{RETRY_DELAY, WorkResult, Worker, WorkerGroup};
-use crate::api::conditions::{ReplayReason, shortened};
-use crate::api::{ProgressOutcome, ReplayOperation};
 use crate::brokers::interface::{BrokerError, ExitWatch, ScanError};
 use crate::replay_worker::report::outcome::with;
 use crate::replay_worker::report::verdict::{FinalCheck, with_exits};
 use crate::replay_worker::store::RequestedEnd;
 use crate::replay_worker::transfer::left_in_queue;
+use crate::resources::conditions::{ReplayReason, shortened};
+use crate::resources::{ProgressOutcome, ReplayOperation};
 
 impl FinalCheck {
     pub(super) fn add_gap(&mut self, why: impl Into<String>) {

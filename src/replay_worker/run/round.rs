@@ -6,8 +6,8 @@ use redrive_replay::edit::AppliedEdit;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::recovery::adaptive::ReplayRound;
-use redrive_replay::run::{KeptReason, MessageDecision, ReplayControls, RunFence};
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::settings::{KeptReason, MessageDecision, ReplayControls, RunFence};
 
 /// Leaves the messages that don't belong to the round. It never selects more than the replay's classifier.
 pub(super) struct RoundClassifier {

@@ -13,9 +13,9 @@ use redrive_replay::message::header_types::read_integer;
 use redrive_replay::plan::messages::PlanChecklist;
 use redrive_replay::recovery::adaptive::{AdaptivePace, GroupKey, PacedMessage};
 use redrive_replay::results::returns::{ReturnCounter, ReturnKey};
-use redrive_replay::run::{MessageDecision, RunFence};
 use redrive_replay::selection::ExpressionError;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::settings::{MessageDecision, RunFence};
 
 use super::task::ReplayTask;
 use crate::brokers::interface::MessageVisitor;

@@ -8,15 +8,15 @@ use redrive_replay::recovery::adaptive::{
     AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound, TargetSample,
 };
 use redrive_replay::results::progress::FinishedMessages;
-use redrive_replay::run::RunPace;
+use redrive_replay::settings::RunPace;
 use redrive_replay::words::BrokerWords;
 use tokio::time::Instant;
 
 use super::round_reader::RoundReader;
 use super::{RETRY_DELAY, StartedRun, Worker};
-use crate::api::ProgressState;
 use crate::brokers::interface::ScanError;
 use crate::replay_worker::transfer::left_in_queue;
+use crate::resources::ProgressState;
 
 /// The interval at which a wait checks for a pause and the deadline.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

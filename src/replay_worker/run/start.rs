@@ -5,11 +5,11 @@ use redrive_replay::plan::preflight::{PreflightSeverity, TARGET_SUBJECT_CHECK};
 use redrive_replay::words::BrokerWords;
 
 use super::leased::refuse_leased_run;
-use crate::api::conditions::cut;
-use crate::api::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
 use crate::brokers::interface::Transfer;
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
+use crate::resources::conditions::cut;
+use crate::resources::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
 
 /// Why the first message must not move. A run that has started continues.
 pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {

@@ -5,12 +5,12 @@ use std::sync::{Arc, OnceLock};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayControls;
+use redrive_replay::settings::ReplayControls;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::api::ReplayOperation;
 use crate::replay_worker::store::{Directive, RequestedEnd};
+use crate::resources::ReplayOperation;
 
 /// The current controls of a worker.
 pub(super) struct ReplaySupervision {

@@ -8,14 +8,13 @@ use redrive_replay::engine::{EngineOptions, PendingTest, ReadExtent, Setup};
 use redrive_replay::plan::messages::PlanChecklist;
 use redrive_replay::recovery::adaptive::{ReplayRound, TargetSample};
 use redrive_replay::results::returns::{EarlierMessages, ReturnCriteria};
-use redrive_replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
 use redrive_replay::selection::ExpressionError;
 use redrive_replay::selection::classifier::{PlanScope, ReplayClassifier};
+use redrive_replay::settings::{Limits, ReplayControls, ReplayTarget, RunFence};
 
 use super::leased::to_leased_run;
 use super::round::RoundClassifier;
 use super::start::needs_duplicate_room;
-use crate::api::{ReplayPlan, ReplayProgress};
 use crate::brokers::interface::{
     BrokerError, DeadLetterQueue, ExitWatch, LockPolicy, OpenOptions, ScanError, TargetCheck, Transfer,
 };
@@ -24,6 +23,7 @@ use crate::replay_worker::report::progress::Progress;
 use crate::replay_worker::transfer::{
     AuditedFields, ReturnTracker, SharedChecklist, TransferJournal, TransferPart, TransferRun,
 };
+use crate::resources::{ReplayPlan, ReplayProgress};
 
 /// After this wait for a lock, the broker's statistics include the messages from before it.
 pub(super) const LOCK_WAIT: Duration = Duration::from_secs(6);

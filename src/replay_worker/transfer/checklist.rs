@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::engine::Tag;
 use redrive_replay::plan::messages::{PlanChecklist, PlanPosition};
-use redrive_replay::run::KeptReason;
+use redrive_replay::settings::KeptReason;
 
 /// The classifier's thread finds messages in it, the driver checks them off, and the worker saves it.
 #[derive(Clone)]

@@ -15,7 +15,7 @@ use redrive_replay::engine::{
     CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag, TargetObservation,
 };
 use redrive_replay::results::returns::{ReturnObservation, SentMessage};
-use redrive_replay::run::{ReplayControls, RunFence};
+use redrive_replay::settings::{ReplayControls, RunFence};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;

@@ -8,7 +8,7 @@ use redrive_replay::edit::EditRecord;
 use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::run::RunFence;
+use redrive_replay::settings::RunFence;
 
 /// One moved message as the audit trail keeps it: never the body.
 #[derive(Clone, Debug, PartialEq)]

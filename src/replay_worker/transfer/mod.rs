@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::engine::{Engine, EngineOptions, Setup};
-use redrive_replay::run::ReplayControls;
+use redrive_replay::settings::ReplayControls;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 

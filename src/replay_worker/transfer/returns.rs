@@ -11,9 +11,9 @@ use redrive_replay::message::Message;
 use redrive_replay::results::returns::{
     EarlierMessages, MovedKeys, ReturnCauses, ReturnCounter, ReturnCriteria, ReturnObservation,
 };
-use redrive_replay::run::RunFence;
-use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::selection::log_scope::LogScope;
+use redrive_replay::settings::RunFence;
+use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 

@@ -9,9 +9,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::actions::export::MessageExport;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::Selection;
 use crate::brokers::interface::{AppendedMessage, WriteOutcome};
 use crate::internal_tests::harness::{BrokerFixture, DLQ, ROUTING_KEY, TestReplay, WORK_QUEUE};
+use crate::resources::Selection;
 
 fn message_with_every_type() -> Message {
     let headers = [

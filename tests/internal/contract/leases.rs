@@ -4,10 +4,10 @@ use redrive_testkit::sqs::{Counts, Faults, TestMessage};
 use serde_json::json;
 
 use super::content::export_and_restore;
-use crate::api::conditions::ReplayReason;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, HoldingFixture, SqsFixture, TestReplay, WORK_QUEUE, orders, wait_until,
 };
+use crate::resources::conditions::ReplayReason;
 
 fn message_with_every_type() -> TestMessage {
     TestMessage::new(" größe\t\r\n\u{1f4e6}")

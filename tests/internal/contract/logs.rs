@@ -4,11 +4,11 @@ use redrive_testkit::kafka::TestRecord;
 use serde_json::json;
 
 use super::content::export_and_restore;
-use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, KafkaFixture, TestReplay, WORK_QUEUE, orders, wait_until,
 };
+use crate::resources::conditions::ReplayReason;
 
 /// Has a binary key, no value, and headers that are repeated, empty, null and not sorted.
 fn unusual_record() -> TestRecord {

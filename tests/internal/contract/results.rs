@@ -2,11 +2,11 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, orders, wait_until,
 };
+use crate::resources::conditions::ReplayReason;
 
 pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..100)).await;

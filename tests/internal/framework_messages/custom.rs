@@ -3,11 +3,11 @@
 use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::recovery::count::DeadLetterCensus;
-use redrive_replay::run::KeptReason;
+use redrive_replay::settings::KeptReason;
 use rstest::rstest;
 
 use super::*;
-use crate::api::FrameworkHeaders;
+use crate::resources::FrameworkHeaders;
 
 fn table() -> FrameworkTable {
     let headers = json!({

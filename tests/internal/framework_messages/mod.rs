@@ -11,13 +11,13 @@ use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQ
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties};
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::{MessageDecision, ReplayTarget, RunFence};
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::{MessageDecision, ReplayTarget, RunFence};
 use redrive_testkit::lab::checked;
 use serde_json::{Value, json};
 
-use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
+use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 
 const FENCE: RunFence = RunFence { count: 1, time: 1_900_000_000_000 };
 

@@ -6,7 +6,7 @@ use redrive_replay::released::built_in_frameworks;
 use redrive_replay::released::built_in_frameworks::{
     error_message, error_type, is_error_text, is_failure_header,
 };
-use redrive_replay::run::KeptReason;
+use redrive_replay::settings::KeptReason;
 use rstest::rstest;
 
 use super::*;

@@ -2,7 +2,7 @@
 
 use redrive_replay::dead_letter::compatibility::Incompatibility;
 use redrive_replay::plan::counts::SelectionCounter;
-use redrive_replay::run::KeptReason;
+use redrive_replay::settings::KeptReason;
 use rstest::rstest;
 
 use super::*;

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 use super::{DLQ, to_spec};
 use crate::actions::direct_replay::{DirectReplay, PartObserver};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{DlqReplay, ReplaySummary};
 use crate::brokers::interface::Broker;
+use crate::resources::{DlqReplay, ReplaySummary};
 
 pub(crate) struct TestDirectReplay {
     pub(crate) cancel: CancellationToken,

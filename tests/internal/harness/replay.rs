@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayControls;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::ReplayControls;
+use redrive_replay::settings::setting_names::SettingNames;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::fixture::{BrokerFixture, WORK_QUEUE};
 use super::storage::{ReplayStorage, WorkerStorage};
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
 use crate::brokers::interface::{Broker, Capabilities, ScanError};
 use crate::replay_worker::audit::{AuditSubject, AuditTrail};
 use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan, clock, work};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
 
 /// A spec that moves at full speed, needs no consumer and waits for no returns, unless `changes` say otherwise.
 pub(crate) fn to_spec(changes: &Value) -> DlqReplaySpec {

@@ -8,9 +8,9 @@ use futures::stream::{self, BoxStream, StreamExt};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::ReplayProgress;
 use crate::brokers::interface::{RecordStream, RecordStreamError};
 use crate::replay_worker::store::{Directive, ReplayStore, StoreError};
+use crate::resources::ReplayProgress;
 
 pub(crate) struct ReplayStorage {
     pub(crate) progress: watch::Sender<ReplayProgress>,

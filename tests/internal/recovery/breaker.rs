@@ -5,7 +5,7 @@ use redrive_replay::recovery::traffic::{TrafficHistory, TrafficSample};
 use rstest::rstest;
 
 use super::{SECOND, START};
-use crate::api::CircuitBreakerSpec;
+use crate::resources::CircuitBreakerSpec;
 
 const RETRIES: u64 = 4;
 

@@ -9,13 +9,13 @@ mod thresholds;
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::message::{HeaderValue, Message};
 use redrive_replay::recovery::count::{DeadLetterCensus, RecoveryCount};
-use redrive_replay::run::{MessageDecision, RunFence};
 use redrive_replay::selection::CompiledSelection;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::settings::{MessageDecision, RunFence};
 use redrive_testkit::lab::checked;
 use serde_json::{Value, json};
 
-use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
+use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
 
 const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;

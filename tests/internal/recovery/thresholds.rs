@@ -9,7 +9,7 @@ fn there_are_at_most_twenty() {
     };
     let in_code = names(
         r"const (\w+): \w+ = (?:Duration::|\d|statistics::STATISTICS_INTERVAL)",
-        include_str!("../../../crates/replay/src/run/thresholds.rs"),
+        include_str!("../../../crates/replay/src/settings/thresholds.rs"),
     );
     assert!((1..=20).contains(&in_code.len()), "{in_code:?}");
 }

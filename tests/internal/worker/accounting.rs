@@ -4,8 +4,8 @@ use rstest::rstest;
 use serde_json::json;
 
 use super::{assert_all_ready_in_order, with_dead_letters};
-use crate::api::conditions::ReplayReason;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, numbers_of, order, orders};
+use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(start_paused = true)]
 async fn limit_moves_the_oldest_messages() {

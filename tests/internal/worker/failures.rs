@@ -9,8 +9,8 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::{assert_all_ready_in_order, present_numbers, with_dead_letters};
-use crate::api::conditions::ReplayReason;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, numbers_of, orders};
+use crate::resources::conditions::ReplayReason;
 
 #[rstest]
 #[case::at_full_speed(100_000)]

@@ -9,10 +9,10 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::with_dead_letters;
-use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE};
 use crate::replay_worker::store::Directive;
+use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(start_paused = true)]
 async fn failing_consumer_stops_a_replay_at_the_default_pace_after_three_tests() {

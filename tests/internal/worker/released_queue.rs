@@ -4,10 +4,10 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::with_dead_letters;
-use crate::api::ReplayProgress;
-use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{TestReplay, WORK_QUEUE};
+use crate::resources::ReplayProgress;
+use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(start_paused = true)]
 async fn worker_that_restarts_in_the_final_wait_leaves_the_queue_to_the_next_replay() {

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::with_dead_letters;
-use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, order, orders};
+use crate::resources::conditions::ReplayReason;
 
 const QUARANTINE: &str = "orders.quarantine";
 

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{present_numbers, with_dead_letters};
-use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, orders};
+use crate::resources::conditions::ReplayReason;
 
 fn adaptive() -> Value {
     json!({"adaptivePace": true, "pace": {"messagesPerSecond": 100}, "guard": null})

@@ -8,11 +8,11 @@ use redrive_replay::message::{Message, Outgoing};
 use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
 use crate::internal_tests::harness::{
     DLQ, EndedPart, TestDirectReplay, number_of, numbers_of, order, wait_until,
 };
+use crate::resources::conditions::ReplayReason;
 
 const WORK_QUEUES: u32 = 20;
 const EACH: u32 = 40;

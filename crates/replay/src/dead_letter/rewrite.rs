@@ -15,7 +15,7 @@ use crate::message::id::replay_id;
 use crate::message::publishing::MoveRefusal;
 pub use crate::message::publishing::{PublishAddress, Purpose, Unmovable, Wire};
 use crate::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
-use crate::run::{FailureHandling, Rewriting};
+use crate::settings::{FailureHandling, Rewriting};
 
 /// Headers that a replay adds to each message.
 pub mod header {

@@ -26,7 +26,7 @@ use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
 use crate::message::{HeaderValue, Message, Outgoing};
 use crate::payload::{EnvelopeFields, Payload};
-pub use crate::run::edit_failure::EditFailure;
+pub use crate::settings::edit_failure::EditFailure;
 use crate::view::BrokerView;
 
 /// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.

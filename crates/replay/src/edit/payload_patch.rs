@@ -5,7 +5,7 @@ use crate::framework::FrameworkTable;
 use crate::message::Message;
 use crate::message::body::{BodyError, MAX_DECODED_BYTES};
 use crate::payload::{LayerPath, Payload};
-use crate::run::edit_failure::EditFailure;
+use crate::settings::edit_failure::EditFailure;
 
 impl JsonPatch {
     /// The message must be prepared for its replay. After an error, it may be partly patched.

@@ -9,7 +9,7 @@ use super::event::{CommandNumber, EngineCommand, millis};
 use super::outbox::Outbox;
 use super::progress::RunProgress;
 use super::retry::RetryBackoff;
-use crate::run::RunPace;
+use crate::settings::RunPace;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// Bounds how long a run that is slower than its pace takes to notice a failing store, or to apply a wider window.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::engine::outcome::{Checkpoint, RunEnd};
-use crate::run::{KeptReason, Limits, ReplayControls, RunFence};
+use crate::settings::{KeptReason, Limits, ReplayControls, RunFence};
 
 /// Identifies a message from its delivery until it is acknowledged or requeued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -19,7 +19,7 @@ use super::outbox::Outbox;
 use super::pass::Pass;
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, FailedSample, GuardCheck, ReplayGuard, exceeds, returned};
-use crate::run::{RunFence, RunGuard};
+use crate::settings::{RunFence, RunGuard};
 use crate::words::BrokerWords;
 
 /// How long a run that waits for no evidence watches its test messages at most.

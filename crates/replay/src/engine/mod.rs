@@ -62,7 +62,7 @@ use self::rate::{RateLimit, RateMeter};
 use self::retry::RetryBackoff;
 use crate::exits::{RunDepth, TargetPermit};
 use crate::results::replay_guard::DepthCheck;
-use crate::run::{ReplayControls, RunFence};
+use crate::settings::{ReplayControls, RunFence};
 
 /// How long a run holds its messages while it waits for the target. Then it requeues them and releases the queue.
 const MAX_HOLD_FOR_TARGET: Duration = Duration::from_secs(10);

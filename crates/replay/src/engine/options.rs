@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use crate::exits::{TargetExpiry, TargetPermit};
 use crate::message::broker::BrokerKind;
-use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::settings::setting_names::{NamedSetting, SettingNames};
 use crate::words::BrokerWords;
 
 #[derive(Clone, Debug, Default)]

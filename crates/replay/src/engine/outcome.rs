@@ -1,6 +1,6 @@
 //! The progress and the outcome of a run.
 
-use crate::run::RunFence;
+use crate::settings::RunFence;
 
 /// The message counts of a run; they only grow.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -13,8 +13,8 @@ use super::outbox::Outbox;
 use super::prefetch::{self, MessageMemory};
 use super::progress::RunProgress;
 use crate::engine::outcome::ReplayOutcome;
-use crate::run::KeptReason;
 use crate::selection::message_groups::GroupKey;
+use crate::settings::KeptReason;
 
 /// The maximum number of unmovable messages that the status names.
 const MAX_NAMED: usize = 10;
@@ -365,7 +365,7 @@ impl Pass {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Limits, ReadResources, RunFence};
+    use crate::settings::{Limits, ReadResources, RunFence};
 
     #[test]
     fn pass_over_the_whole_queue_ends_with_it_although_a_return_precedes_an_undated_message() {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::event::Tag;
-use crate::run::ReadResources;
+use crate::settings::ReadResources;
 
 /// Each consumer takes a channel, so the prefetch grows to this fraction of the held messages.
 const GROWTH_DIVISOR: u64 = 8;

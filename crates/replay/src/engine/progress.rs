@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::fence_estimate::FenceEstimate;
 use super::options::ReadExtent;
 use crate::engine::outcome::{Checkpoint, Counts};
-use crate::run::{Limits, RunFence};
+use crate::settings::{Limits, RunFence};
 
 #[derive(Debug)]
 pub(super) struct RunProgress {

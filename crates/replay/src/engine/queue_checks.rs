@@ -7,7 +7,7 @@ use super::options::EngineOptions;
 use super::outbox::Outbox;
 use crate::exits::TargetPermit;
 use crate::results::replay_guard::DepthCheck;
-use crate::run::RunGuard;
+use crate::settings::RunGuard;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 

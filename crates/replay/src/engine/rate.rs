@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use crate::run::RunPace;
+use crate::settings::RunPace;
 
 /// The maximum capacity of the bucket, in seconds of the rate.
 const MOST: f64 = 0.1;

@@ -43,8 +43,8 @@ use self::reached::reached_queues;
 pub(crate) use self::vhost::LengthLimits;
 pub use self::vhost::{QueueStatistics, VhostState};
 use crate::capabilities::Capabilities;
-use crate::run::ReplayTarget;
-use crate::run::setting_names::SettingNames;
+use crate::settings::ReplayTarget;
+use crate::settings::setting_names::SettingNames;
 use crate::words::BrokerWords;
 
 /// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.

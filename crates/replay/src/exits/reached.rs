@@ -12,8 +12,8 @@ use super::remedy::RESTORE_ROUTE;
 use super::replay_exchange::check_replay_exchange;
 use super::vhost::VhostState;
 use super::{ExitEffect, ExitQuery, TargetExit, TargetExits};
-use crate::run::ReplayTarget;
-use crate::run::setting_names::SettingNames;
+use crate::settings::ReplayTarget;
+use crate::settings::setting_names::SettingNames;
 
 const BIND_QUEUE: &str = "bind a queue for that key";
 

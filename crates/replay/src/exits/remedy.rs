@@ -3,7 +3,7 @@
 //! The target, the selection and the accepted losses of a `DlqReplay` are immutable, so no remedy advises an edit of them.
 
 use super::{ExitKind, ORIGINALS_CHECK, TargetExit};
-use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::settings::setting_names::{NamedSetting, SettingNames};
 
 /// For a route that has changed since the plan.
 pub const RESTORE_ROUTE: &str = "restore the route, or replace this replay with a new one";

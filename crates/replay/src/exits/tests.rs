@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::message::{Outgoing, Properties};
-use crate::run::setting_names::assert_names_no_field;
+use crate::settings::setting_names::assert_names_no_field;
 
 fn to_args(object: &Value) -> Args {
     let fields = object.as_object().unwrap().iter();

@@ -12,9 +12,9 @@ use crate::inspection::export::ExportRules;
 use crate::inspection::key::KeyLocation;
 use crate::inspection::search::{SearchableText, TextSearch};
 use crate::message::body::Compression;
-use crate::run::RunFence;
 use crate::selection::parsed::ParsedMessage;
 use crate::selection::{CompiledSelection, Criteria, Expression};
+use crate::settings::RunFence;
 use crate::sqs::format::{Arn, ReceivedMessage};
 use crate::words::BrokerWords;
 

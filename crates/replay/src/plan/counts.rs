@@ -20,12 +20,12 @@ use crate::framework;
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, size};
-use crate::run::setting_names::SettingNames;
-use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::selection::message_groups::ordered_group;
 use crate::selection::parsed::{ParsedMessage, ParsedValues};
+use crate::settings::setting_names::SettingNames;
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::view::BrokerView;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.

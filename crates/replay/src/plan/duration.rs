@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::results::progress::LEASED_COUNT_DELAY;
-use crate::run::{RunGuard, RunPace};
+use crate::settings::{RunGuard, RunPace};
 
 const MIN_DEADLINE_RESERVE: Duration = Duration::from_secs(20);
 
@@ -82,7 +82,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::run::{RunCanary, RunRamp};
+    use crate::settings::{RunCanary, RunRamp};
 
     fn pace(per_second: u32, batch: u32, pause: u64, ramp: Option<(u32, u64, u32)>) -> RunPace {
         let ramp =

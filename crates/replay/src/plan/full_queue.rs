@@ -11,7 +11,7 @@ use redrive_topology::read_safety::{DROPS_HEAD_CHECK, ReadFacts};
 use super::facts::TargetFacts;
 use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::exits::ExitKind;
-use crate::run::setting_names::SettingNames;
+use crate::settings::setting_names::SettingNames;
 
 /// The danger of a replay from a full queue. The plan checks it, and so does the start, because the queue can fill up
 /// between the two.

@@ -10,10 +10,10 @@ use redrive_topology::routes::notes::list_names;
 use super::finding::PreflightFinding;
 use super::messages::PlannedMessages;
 use crate::message::Message;
-use crate::run::setting_names::{NamedSetting, SettingNames};
-use crate::run::{KeptReason, MessageDecision, RunFence};
 use crate::selection::CompiledSelection;
 use crate::selection::message_groups::{GroupKey, has_arrived_by, ordered_group};
+use crate::settings::setting_names::{NamedSetting, SettingNames};
+use crate::settings::{KeptReason, MessageDecision, RunFence};
 
 /// The most that one read sees of a group.
 pub(super) const VISIBLE_MESSAGES: u64 = 10;

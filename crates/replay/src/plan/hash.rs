@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use sha2::{Digest, Sha256};
 
 use super::preflight::{PreflightFinding, PreflightSeverity};
-use crate::run::{RunCanary, RunGuard, RunPace, RunRamp};
+use crate::settings::{RunCanary, RunGuard, RunPace, RunRamp};
 
 /// The hash: 64 hexadecimal digits. `spec` is the immutable specification in one fixed form,
 /// and `routes` are in any order.

@@ -25,7 +25,7 @@ use std::time::Duration;
 use counts::SelectionCounts;
 use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
 
-use crate::run::{RunGuard, RunPace};
+use crate::settings::{RunGuard, RunPace};
 
 /// What a replay would do.
 #[derive(Clone, Debug, PartialEq, Eq)]

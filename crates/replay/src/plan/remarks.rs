@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::finding::{PreflightFinding, UNMOVABLE_CHECK};
 use crate::edit::MessageEdit;
 use crate::message::broker::BrokerKind;
-use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting};
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting};
 use crate::words::BrokerWords;
 
 /// The number of messages with each remark of the classifier.

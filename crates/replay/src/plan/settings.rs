@@ -16,12 +16,14 @@ use crate::message::fingerprint::Fingerprint;
 use crate::plan::messages::PlannedMessages;
 use crate::plan::preflight::RequestedRun;
 use crate::results::progress::FailureTime;
-use crate::run::setting_names::SettingNames;
-use crate::run::{IdempotencyHeader, Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
 use crate::selection::Criteria;
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::log_scope::LogScope;
 use crate::selection::schedule::RecoveryContext;
+use crate::settings::setting_names::SettingNames;
+use crate::settings::{
+    IdempotencyHeader, Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace,
+};
 
 /// Plans, workers and brokers all take this type. `api` makes it from a spec, which flags and forms produce too.
 #[derive(Clone, Debug, PartialEq)]

@@ -13,9 +13,9 @@ use crate::dead_letter::rewrite::{Wire, header, replays};
 use crate::message::fingerprint::{FINGERPRINT_PATTERN, Fingerprint};
 use crate::message::{HeaderValue, Message, Outgoing, Properties};
 use crate::released::built_in_frameworks;
-use crate::run::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifier};
 use crate::selection::{CompiledSelection, Criteria};
+use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
 
 const FENCE: RunFence = RunFence { count: 0, time: 9_000_000 };
 

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use crate::cause::Cause;
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
-use crate::run::{KeptReason, MessageDecision, RunFence, millis};
 use crate::selection::SelectionAnswer;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
 use crate::selection::schedule::{GiveUpReason, MessageSchedule, is_undated, recoveries};
+use crate::settings::{KeptReason, MessageDecision, RunFence, millis};
 
 /// The messages of a DLQ, by their schedule.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

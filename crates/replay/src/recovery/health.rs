@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::traffic::TrafficHistory;
-use crate::run::thresholds::{STATISTICS_INTERVAL, TEST_MESSAGES, TOLERANCE, WINDOW};
+use crate::settings::thresholds::{STATISTICS_INTERVAL, TEST_MESSAGES, TOLERANCE, WINDOW};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ConsumerHealth {

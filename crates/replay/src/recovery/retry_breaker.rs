@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::traffic::{TrafficHistory, TrafficWindow};
-use crate::run::millis;
-use crate::run::thresholds::{HOLD_TIME, WINDOW};
+use crate::settings::millis;
+use crate::settings::thresholds::{HOLD_TIME, WINDOW};
 
 /// The thresholds of a circuit breaker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::count::{DeadLetterCensus, RecoveryCount};
 use super::health::{ConsumerHealth, FalseAcknowledgements, HealthEvent};
 use super::traffic::TrafficHistory;
-use crate::run::millis;
-use crate::run::thresholds::{
+use crate::settings::millis;
+use crate::settings::thresholds::{
     HOLD_TIME, MAX_TESTS, MAX_WAIT, PAUSE_PER_READ, TEST_INTERVAL, TEST_MESSAGES, WINDOW,
 };
 

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::run::millis;
-use crate::run::thresholds::{HOLD_TIME, WINDOW};
+use crate::settings::millis;
+use crate::settings::thresholds::{HOLD_TIME, WINDOW};
 
 /// One read of the counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use super::traffic::{TrafficHistory, TrafficSample, TrafficWindow};
-use crate::run::millis;
-use crate::run::thresholds::{
+use crate::settings::millis;
+use crate::settings::thresholds::{
     MAX_TESTS, QUIET_RATE_LIMIT, RATE_FACTOR, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TOLERANCE,
     TRAFFIC_MEMORY, WINDOW,
 };

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::results::replay_guard::{DepthCheck, are_too_many, returned};
-use crate::run::RunGuard;
+use crate::settings::RunGuard;
 
 #[derive(Clone, Copy, Debug)]
 struct ReturnSample {

@@ -12,8 +12,8 @@ use crate::plan::preflight::{
     PlannedRead, PreflightFinding, PreflightSeverity, RequestedRun, object_findings, with_message_findings,
 };
 use crate::plan::{PlanInput, PlannedReplay};
-use crate::run::RunGuard;
-use crate::run::setting_names::SettingNames;
+use crate::settings::RunGuard;
+use crate::settings::setting_names::SettingNames;
 
 /// The strictest reader, because the facts don't show whether a full queue can be replayed safely.
 const READER: ReaderOptions = ReaderOptions { allows_unknown: false, is_periodic: true };

@@ -9,12 +9,12 @@ use crate::recovery::count::{DeadLetterCensus, RecoveryCount};
 use crate::recovery::timing::{AttemptResult, RecoveryTiming};
 use crate::recovery::usual_traffic::UsualTraffic;
 use crate::results::progress::FinishedMessages;
-use crate::run::RunPace;
-use crate::run::thresholds::EARLY_REPEATS;
 use crate::selection::Criteria;
 use crate::selection::attempts::{AttemptRule, MessageAttempts, MessageSchedule, NextAttempt};
 use crate::selection::classifier::ReplayClassifier;
 use crate::selection::schedule::{MessageScheduler, RecoveryContext, RecoverySchedule};
+use crate::settings::RunPace;
+use crate::settings::thresholds::EARLY_REPEATS;
 
 /// The maximum number of excused returns of a message that has had all its retries.
 pub const MAX_EXCUSED: u64 = EARLY_REPEATS;

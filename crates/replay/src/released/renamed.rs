@@ -6,8 +6,8 @@ use crate::dead_letter::rewrite::Purpose;
 use crate::engine::{EngineEvent, Tag};
 use crate::message::Message;
 use crate::recovery::retry_breaker::RetryBreaker;
-use crate::run::ReplayControls;
 use crate::selection::Expression;
+use crate::settings::ReplayControls;
 
 #[doc(hidden)]
 impl EngineEvent {

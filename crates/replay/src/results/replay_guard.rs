@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::run::RunGuard;
+use crate::settings::RunGuard;
 
 /// How long a successful sample lets the run get ahead. One outstanding sample keeps a slower consumer busy.
 const TRUST_TIME: Duration = Duration::from_secs(120);

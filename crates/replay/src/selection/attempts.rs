@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use crate::run::millis;
-use crate::run::thresholds::EARLY_REPEATS;
-pub use crate::run::thresholds::POISON_REPLAYS;
+use crate::settings::millis;
+use crate::settings::thresholds::EARLY_REPEATS;
+pub use crate::settings::thresholds::POISON_REPLAYS;
 
 /// What recovery does with a message that its selection matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

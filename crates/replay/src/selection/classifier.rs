@@ -21,12 +21,12 @@ use crate::message::header_types::{HeaderTypes, read_integer};
 use crate::message::id::replay_id;
 use crate::message::publishing::MoveRefusal;
 use crate::message::{HeaderValue, Message, Outgoing, death};
-use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::message_groups::{GroupKey, GroupScope, has_arrived_by};
 use crate::selection::parsed::ParsedMessage;
 use crate::selection::schedule::{MessageSchedule, MessageScheduler, RecoveryContext, recoveries};
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::view::BrokerView;
 
 const TAKEN_OVER: &str = "some dead letters have failed elsewhere, and go to this pipeline's consumers: to return them instead, name their origin in to.queue";
@@ -576,9 +576,9 @@ impl MessageClassifier for ReplayClassifier {
 mod tests {
     use super::*;
     use crate::message::{HeaderTable, Outgoing, Properties};
-    use crate::run::FailureHandling;
     use crate::selection::Criteria;
     use crate::selection::schedule::RecoverySchedule;
+    use crate::settings::FailureHandling;
 
     const FENCE: RunFence = RunFence { count: 5, time: 500_500 };
     const WIRE: Wire = Wire { frame_max: 131_072, max_body: Some(100) };

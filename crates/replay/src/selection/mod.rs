@@ -37,7 +37,7 @@ use crate::framework::{FrameworkTable, has_ambiguous_writer};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{HeaderValue, Message};
 use crate::payload::Payload;
-use crate::run::RunFence;
+use crate::settings::RunFence;
 use crate::words::BrokerWords;
 
 /// The criteria of a selection. Empty fields and `None` match every message.

@@ -16,7 +16,7 @@ use crate::framework::FrameworkTable;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
 use crate::message::{HeaderValue, Message};
-pub use crate::run::thresholds::MAX_AGE;
+pub use crate::settings::thresholds::MAX_AGE;
 use crate::view::BrokerView;
 
 /// The rule of an automatic replay.

@@ -7,8 +7,8 @@ use redrive_replay::plan::preflight::{
     PlannedRead, PreflightFinding, RequestedRun, object_findings, with_message_findings,
 };
 use redrive_replay::plan::{PlanInput, PlannedReplay};
-use redrive_replay::run::RunGuard;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::RunGuard;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_topology::read_safety::ReadRefusal;
 
 /// The findings about a run whose target has no exits. `refusals` concern the replayed queue.

@@ -12,9 +12,9 @@ use redrive_replay::plan::facts::{
 use redrive_replay::plan::preflight::{
     PlannedRead, PreflightSeverity, RequestedRun, object_findings, with_message_findings,
 };
-use redrive_replay::run::setting_names::{SettingNames, assert_names_no_field};
-use redrive_replay::run::{KeptReason, RunCanary, RunGuard};
 use redrive_replay::selection::classifier::UnjudgedMessages;
+use redrive_replay::settings::setting_names::{SettingNames, assert_names_no_field};
+use redrive_replay::settings::{KeptReason, RunCanary, RunGuard};
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReaderOptions, read_refusals};
 
 use super::plans::findings_of;

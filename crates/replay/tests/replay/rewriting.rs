@@ -8,7 +8,7 @@ use redrive_replay::dead_letter::rewrite::{
     PublishAddress, Purpose, STRIPPED, Unmovable, Wire, header, replays, rewrite,
 };
 use redrive_replay::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
-use redrive_replay::run::{FailureHandling, IdempotencyHeader, Rewriting};
+use redrive_replay::settings::{FailureHandling, IdempotencyHeader, Rewriting};
 
 /// Some of the frameworks' retry counters, which a replay must remove.
 const RETRY_COUNTERS: [&str; 7] = [

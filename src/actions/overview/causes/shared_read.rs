@@ -8,10 +8,10 @@ use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::message::Message;
 
 use super::{CauseRead, CauseReadOutcome, CauseReader, version_of};
-use crate::api::RetryPipeline;
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{MAX_MESSAGES, SurveyCounter};
+use crate::resources::RetryPipeline;
 
 /// The overview has its own counter, because what a page sees depends on its user's rights.
 struct SharedVisitor<V> {

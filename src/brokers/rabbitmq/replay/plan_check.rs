@@ -10,7 +10,7 @@ use redrive_replay::plan::failure_route::FailureDestination;
 use redrive_replay::plan::full_queue::{FullQueueRisk, full_queue_risk};
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, object_findings};
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_topology::observed::BrokerFacts;
 use redrive_topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
 

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrive_replay::exits::{QueueDepth, QueueDepths};
 use redrive_replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use redrive_replay::plan::failure_route::FailureRoute;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::routes;
 use redrive_topology::routes::DeadLetterRoute;

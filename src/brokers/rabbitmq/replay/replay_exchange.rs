@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use lapin::types::ShortString;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 
 use crate::brokers::rabbitmq::convert;
 

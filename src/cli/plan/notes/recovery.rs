@@ -1,13 +1,13 @@
 //! Explains a recovery rule.
 
-use redrive_replay::run::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
+use redrive_replay::settings::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
 use redrive_topology::diff::has_paused_retries;
 use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
 use super::{NoteContext, Notes};
-use crate::api::{BreakerMode, Duration, Recovery, RetryMode};
 use crate::cli::units::span;
+use crate::resources::{BreakerMode, Duration, Recovery, RetryMode};
 
 impl Notes<'_> {
     pub(super) fn recovery(&mut self) {

@@ -8,8 +8,8 @@ use redrive_topology::plan::Step;
 use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
 
 use super::{Level, Note, NoteContext, Notes};
-use crate::api::DriftPolicy;
 use crate::cli::units::span;
+use crate::resources::DriftPolicy;
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.
 const OBJECTIVE: i64 = 30 * 60_000;

@@ -39,7 +39,7 @@ pub(super) fn for_pipeline(words: impl IntoIterator<Item = OsString>) -> Option<
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::run::setting_names::NamedSetting;
+    use redrive_replay::settings::setting_names::NamedSetting;
     use rstest::rstest;
 
     use super::*;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::{self, DlqReplay, ProgressState, ReplayProgress};
 use crate::cli::replay::text;
+use crate::resources::{self, DlqReplay, ProgressState, ReplayProgress};
 
 /// The latest state of each part, by its index.
 pub(super) struct JointProgress(BTreeMap<usize, DlqReplay>);
@@ -50,7 +50,7 @@ impl JointProgress {
                 progress.message = Some(message);
             }
             let left = (planned - progress.replayed) as f64;
-            progress.eta = (rate > 0.0).then(|| api::Duration::from_secs((left / rate).ceil() as i64));
+            progress.eta = (rate > 0.0).then(|| resources::Duration::from_secs((left / rate).ceil() as i64));
         }
         sum
     }

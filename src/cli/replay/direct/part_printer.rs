@@ -4,12 +4,12 @@ use super::joint_progress::JointProgress;
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::direct_replay::{DirectReplay, PartObserver, request_name};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
 use crate::cli::print;
 use crate::cli::replay::follow::Screen;
 use crate::cli::replay::short_text::{ReplayText, TextLength};
 use crate::cli::replay::{Ending, ReplayArguments, text};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
 pub(super) struct PartPrinter<'a> {
     arguments: &'a ReplayArguments,

@@ -6,7 +6,6 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::names::shell_word;
 
 use crate::actions::direct_replay::ledger::ONLY_THIS_MACHINE;
-use crate::api::DlqReplaySpec;
 use crate::brokers::interface::LedgerState;
 use crate::cli::CommandError;
 use crate::cli::confirm::{ask, confirm, require_terminal};
@@ -14,6 +13,7 @@ use crate::cli::queue_access::ChosenQueue;
 use crate::cli::replay::ReplayArguments;
 use crate::cli::replay::error::ReplayStartError;
 use crate::cli::replay::text::clean;
+use crate::resources::DlqReplaySpec;
 
 pub(super) const NEEDS_UNKNOWN_FLAG: &str =
     "the plan has warnings about facts that are unknown: resolve them, or add --allow-unknown-settings";

@@ -2,11 +2,11 @@
 
 use redrive_replay::edit::by_example::ExampleError;
 use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_topology::validate::Problem;
 
-use crate::api::MAX_SELECTED_FINGERPRINTS;
 use crate::console::pages::parts::number;
+use crate::resources::MAX_SELECTED_FINGERPRINTS;
 
 #[derive(Debug, thiserror::Error)]
 pub(in crate::console::pages) enum EditFormError {

@@ -6,12 +6,12 @@ use redrive_replay::words::BrokerWords;
 use sha2::{Digest, Sha256};
 
 use super::{EditFields, EditFormError, NEXT_EXAMPLE, PREVIEW, examples, statements};
-use crate::api::{MAX_SELECTED_FINGERPRINTS, ReplayEdit, Selection};
 use crate::console::edit_trial::{EditTrial, ScannedBodies};
 use crate::console::error::PageError;
 use crate::console::pages::parts::{counted, number};
 use crate::console::scans::{QueueSource, Scans};
 use crate::console::team::MessageData;
+use crate::resources::{MAX_SELECTED_FINGERPRINTS, ReplayEdit, Selection};
 
 pub(in crate::console::pages) enum EditReview {
     Accepted {

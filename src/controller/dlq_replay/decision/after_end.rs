@@ -6,8 +6,8 @@ use super::super::conditions::ReplayConditionUpdate;
 use super::super::facts::ReplayFacts;
 use super::super::step::{Decision, ReplayStep, step_if};
 use super::super::{finalizer, history};
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplaySummary};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ReplaySummary};
 
 /// Records the replay and removes its worker, while the finalizer still prevents the deletion.
 pub(super) fn clean_up(replay: &DlqReplay) -> Decision {

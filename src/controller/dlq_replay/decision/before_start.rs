@@ -14,10 +14,10 @@ use super::super::line::Turn;
 use super::super::planning::FailedPlan;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
-use crate::api::conditions::ReplayReason;
-use crate::api::field_phrase::FieldPhrase;
-use crate::api::{AdmittedBy, DlqReplay, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time};
 use crate::replay_worker::plan;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::field_phrase::FieldPhrase;
+use crate::resources::{AdmittedBy, DlqReplay, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time};
 
 /// The interval between checks of a replay that waits for another object, and between attempts to plan.
 const RECHECK: Duration = Duration::from_secs(3);

@@ -7,9 +7,9 @@ use super::super::conditions::{ReplayConditionUpdate, ReplayPhase};
 use super::super::facts::ReplayFacts;
 use super::super::finalizer;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ProgressState, ReplayOperation};
 use crate::kubernetes::replay::WorkerState;
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, ProgressState, ReplayOperation};
 
 /// The interval between checks of a worker that ends by itself.
 const ENDING_RECHECK: Duration = Duration::from_secs(1);

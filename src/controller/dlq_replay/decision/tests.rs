@@ -9,12 +9,12 @@ use serde_json::{Value, json};
 use super::super::line::Turn;
 use super::super::planning::{FailedPlan, PlanFailure};
 use super::*;
-use crate::api::annotations::{HAS_RUN, REPLAY_FINALIZER};
-use crate::api::conditions::ReplayReason;
-use crate::api::{ReplayOperation, ReplayProgress, Time};
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState::{self, *};
 use crate::replay_worker::plan::{self, NewPlan};
+use crate::resources::annotations::{HAS_RUN, REPLAY_FINALIZER};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{ReplayOperation, ReplayProgress, Time};
 
 type Facts = ReplayFacts<'static>;
 

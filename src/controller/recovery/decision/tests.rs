@@ -102,7 +102,7 @@ fn ended() -> Value {
 }
 
 fn of_user(patch: &Value) -> DlqReplay {
-    patched(json!(DlqReplay::new("mine", crate::api::DlqReplaySpec::default())), patch)
+    patched(json!(DlqReplay::new("mine", crate::resources::DlqReplaySpec::default())), patch)
 }
 
 #[rstest]

@@ -10,10 +10,10 @@ use super::super::super::events::EventKind;
 use super::super::removal::{Deletion, RemovalResult, RemovalStep};
 use super::super::{conditions, report, update_status};
 use super::{CleanupNext, CleanupStop, since};
-use crate::api::annotations::RELEASE;
-use crate::api::conditions::{PipelineReason, now, shortened};
-use crate::api::{Cleanup, CleanupStage, RetryPipeline};
 use crate::brokers::interface::BrokerError;
+use crate::resources::annotations::RELEASE;
+use crate::resources::conditions::{PipelineReason, now, shortened};
+use crate::resources::{Cleanup, CleanupStage, RetryPipeline};
 
 /// The time between two checks of queues that hold messages.
 const RECHECK: Duration = Duration::from_secs(15);

@@ -5,12 +5,12 @@ use std::time::Duration;
 use super::super::obstacle::Obstacle;
 use super::super::{changed_broker, conditions, report, resolve, takeover, uid, update_status};
 use super::{CleanupNext, give_up_later};
-use crate::api::RetryPipeline;
-use crate::api::conditions::PipelineReason;
 use crate::brokers::interface::{StreamDeletion, StreamDeletionMode};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::vhost::VhostError;
+use crate::resources::RetryPipeline;
+use crate::resources::conditions::PipelineReason;
 
 /// The maximum time between two attempts.
 const RECHECK: Duration = Duration::from_secs(30);

@@ -6,11 +6,11 @@ use redrive_topology::desired::QueuePurpose;
 use redrive_topology::rights::UsedName;
 
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
-use crate::api::conditions::PipelineReason;
-use crate::api::{RecordedLedger, RetryPipelineSpec};
 use crate::brokers::interface::{Broker, BrokerError, DeadLetterTopics};
 use crate::controller::pipeline_clients::PipelineClients;
 use crate::controller::queue_metrics::QueueNumbers;
+use crate::resources::conditions::PipelineReason;
+use crate::resources::{RecordedLedger, RetryPipelineSpec};
 
 /// How long one poll counts dead letters. The next poll continues the count.
 const COUNT_TIME: Duration = Duration::from_secs(10);

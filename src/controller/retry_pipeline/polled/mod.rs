@@ -18,8 +18,6 @@ use kube::runtime::controller::Action;
 use self::result::PollResult;
 use super::obstacle::Obstacle;
 use super::{Reconciled, applied, changed_broker, report, resolve, uid, update_status};
-use crate::api::annotations::ACCEPT_BROKER;
-use crate::api::{self, RetryPipeline, RetryPipelineStatus};
 use crate::brokers::interface::{BrokerError, BrokerStorage};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
@@ -27,6 +25,8 @@ use crate::controller::backoff::jittered;
 use crate::controller::dlq_identity::DlqIdentity;
 use crate::controller::vhost::VhostError;
 use crate::kubernetes::aws_role::external_id;
+use crate::resources::annotations::ACCEPT_BROKER;
+use crate::resources::{self, RetryPipeline, RetryPipelineStatus};
 
 /// The pause before an unfinished count continues.
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
@@ -115,7 +115,7 @@ async fn observe(
     let shares_dlq = polled.has_other_sources || (has_other_user && object.spec.has_external_dlq());
     let mut effective = update_status::effective(object, &pipeline, shares_dlq);
     let retention = polled.retention.and_then(|retention| retention.as_millis().try_into().ok());
-    effective.dead_letter.retention = retention.map(api::Duration::from_millis);
+    effective.dead_letter.retention = retention.map(resources::Duration::from_millis);
     next.effective = Some(effective);
     next.broker_address_hash = Some(endpoint.address_hash());
     Ok(polled)

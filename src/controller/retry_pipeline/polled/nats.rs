@@ -7,11 +7,11 @@ use redrive_topology::desired::QueuePurpose;
 use super::super::{applied, takeover, uid};
 use super::nats_status::{check_collector, check_losses, is_repair, to_blocker, to_drift, to_status};
 use super::result::{PollBlocker, PollResult, to_numbers, unchecked};
-use crate::api::conditions::{PipelineCondition, PipelineReason};
-use crate::api::{RetryPipeline, RetryPipelineStatus};
 use crate::brokers::interface::{Broker, BrokerError, DeadLetterCollector};
 use crate::controller::Context;
 use crate::kubernetes::collector_spec::to_collector_spec;
+use crate::resources::conditions::{PipelineCondition, PipelineReason};
+use crate::resources::{RetryPipeline, RetryPipelineStatus};
 
 const VERIFIED: &str = "the dead-letter queue and the collector's streams match the spec";
 

@@ -7,11 +7,11 @@ use redrive_replay::plan::preflight::PreflightFinding;
 use super::super::conditions::{ConditionUpdate, listed, update};
 use super::super::state::DetectedDrift;
 use super::result::{PollBlocker, to_health, unchecked};
-use crate::api::annotations::TAKE_OVER;
-use crate::api::conditions::{PipelineCondition, PipelineReason};
-use crate::api::{Broker, CollectorStatus, DriftAction};
 use crate::brokers::interface::{CollectorCounts, StreamAction, StreamChange};
 use crate::controller::collector_tasks::CollectorTaskState;
+use crate::resources::annotations::TAKE_OVER;
+use crate::resources::conditions::{PipelineCondition, PipelineReason};
+use crate::resources::{Broker, CollectorStatus, DriftAction};
 
 /// The maximum number of sequences in a status.
 const MAX_SEQUENCES: usize = 10;

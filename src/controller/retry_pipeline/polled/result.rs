@@ -8,9 +8,9 @@ use redrive_topology::observed::Totals;
 use redrive_topology::rights::UsedName;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
-use crate::api::Broker;
-use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::controller::queue_metrics::QueueNumbers;
+use crate::resources::Broker;
+use crate::resources::conditions::{PipelineCondition, PipelineReason};
 
 #[derive(Debug)]
 pub(super) struct PollResult {

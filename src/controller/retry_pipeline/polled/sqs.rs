@@ -8,10 +8,10 @@ use redrive_topology::rights::UsedName;
 
 use super::super::conditions::{ConditionUpdate, update};
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
-use crate::api::RetryPipelineSpec;
-use crate::api::conditions::PipelineReason;
 use crate::brokers::interface::{BrokerError, LeasedQueues};
 use crate::controller::queue_metrics::QueueNumbers;
+use crate::resources::RetryPipelineSpec;
+use crate::resources::conditions::PipelineReason;
 
 const VERIFIED: &str = "the dead-letter queue exists, and is safe to read";
 
@@ -83,7 +83,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::api::RetryPipeline;
+    use crate::resources::RetryPipeline;
 
     #[rstest]
     #[case(Some(("bin", 5)), Some(2), "True Healthy")]

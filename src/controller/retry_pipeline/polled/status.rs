@@ -4,11 +4,11 @@ use super::super::conditions::{self, ConditionUpdate, update};
 use super::super::obstacle::Obstacle;
 use super::super::update_status::{set_conditions, set_depths};
 use super::result::{PollBlocker, PollResult, unchecked};
-use crate::api::conditions::PipelineCondition::{
+use crate::resources::conditions::PipelineCondition::{
     AtLeastOnce, CollectorHealthy, Drifted, Ready, Reconciling, Stalled, Suspended,
 };
-use crate::api::conditions::{PipelineReason, shortened};
-use crate::api::{Broker, RetryPipeline, RetryPipelineStatus};
+use crate::resources::conditions::{PipelineReason, shortened};
+use crate::resources::{Broker, RetryPipeline, RetryPipelineStatus};
 
 pub(super) fn record_poll(status: &mut RetryPipelineStatus, object: &RetryPipeline, polled: &PollResult) {
     let mut updates = match &polled.blocker {

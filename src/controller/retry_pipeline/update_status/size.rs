@@ -15,15 +15,15 @@ use serde_json::{Value, json};
 use super::super::prepared::PreparedPipeline;
 use super::super::state::PipelineState;
 use super::status_after;
-use crate::api::conditions::PipelineCondition::{
+use crate::controller::broker_events::Detection;
+use crate::resources::conditions::PipelineCondition::{
     CollectorHealthy, DeadLetterQueueHealthy, DeadLetterTopicHealthy,
 };
-use crate::api::conditions::{MAX_MESSAGE, PipelineCondition, ReplayReason, now};
-use crate::api::{
+use crate::resources::conditions::{MAX_MESSAGE, PipelineCondition, ReplayReason, now};
+use crate::resources::{
     Cleanup, CleanupStage, Condition, Drift, DriftAction, DriftFinding, PendingPlan, ReplayRecord,
     RetryPipeline, RetryPipelineStatus,
 };
-use crate::controller::broker_events::Detection;
 
 /// The maximum size of a status in JSON, without replays, in bytes.
 const MOST: usize = 72 << 10;
@@ -227,7 +227,7 @@ fn with_replays(mut status: RetryPipelineStatus) -> RetryPipelineStatus {
         spec_hash: long("h", 64),
         result: ReplayReason::CompletedWithFailures,
         finished: now(),
-        operation: Some(crate::api::ReplayOperation::SetAside),
+        operation: Some(crate::resources::ReplayOperation::SetAside),
         moved: i64::MAX,
         approved: true,
     };

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::super::{INTERRUPTED, MEMORY, files};
 use super::pod_template::{CONTAINER, WorkerPodTemplate};
-use crate::api::DlqReplay;
 use crate::brokers::audit_address::AuditAddress;
+use crate::resources::DlqReplay;
 
 /// The replay's namespace.
 pub(crate) const LABEL_NAMESPACE: &str = "redrive.dev/replay-namespace";

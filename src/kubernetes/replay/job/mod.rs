@@ -22,9 +22,9 @@ pub(crate) use self::manifest::{JobTemplate, LABEL_NAME, LABEL_NAMESPACE, name};
 use self::manifest::{PLAN_FILE, key_of, manifest};
 pub use self::pod_template::WorkerPodTemplate;
 use super::{WorkerInput, WorkerState, files};
-use crate::api::{DlqReplay, ProgressState};
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::endpoint::BrokerEndpoint;
+use crate::resources::{DlqReplay, ProgressState};
 
 /// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";

@@ -2,8 +2,8 @@
 
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::results::returns::{EarlierMessages, ReturnCriteria};
-use redrive_replay::run::RunFence;
-use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::settings::RunFence;
+use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 

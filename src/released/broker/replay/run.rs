@@ -5,8 +5,8 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use redrive_replay::engine::outcome::{Checkpoint, RunEnd};
 use redrive_replay::engine::{EngineOptions, Setup};
-use redrive_replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
 use redrive_replay::selection::classifier::MessageClassifier;
+use redrive_replay::settings::{Limits, ReplayControls, ReplayTarget, RunFence};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

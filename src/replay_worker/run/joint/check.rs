@@ -12,7 +12,7 @@ use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::engine::{MAX_SILENT_WAIT, TargetObservation};
 use redrive_replay::exits::{RunDepth, TargetPermit};
 use redrive_replay::results::replay_guard::{GuardCheck, ReplayGuard};
-use redrive_replay::run::RunGuard;
+use redrive_replay::settings::RunGuard;
 use redrive_replay::words::BrokerWords;
 
 use super::member::JointMember;

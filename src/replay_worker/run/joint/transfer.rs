@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use redrive_replay::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use redrive_replay::engine::{EngineOptions, ReadExtent, Setup};
-use redrive_replay::run::Limits;
+use redrive_replay::settings::Limits;
 use tokio::sync::watch;
 use tokio::time::Instant;
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use redrive_replay::engine::{MessageAction, Tag};
 use redrive_replay::message::Message;
 use redrive_replay::results::returns::ReturnKey;
-use redrive_replay::run::{KeptReason, RunFence};
 use redrive_replay::selection::message_groups::{BlockedGroups, GroupKey};
+use redrive_replay::settings::{KeptReason, RunFence};
 
 use super::{Classification, ClassifiedMessage, PartMatch};
 

@@ -7,9 +7,9 @@ use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::message::Message;
-use redrive_replay::run::{FailureHandling, ReplayTarget, Rewriting};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::{FailureHandling, ReplayTarget, Rewriting};
 
 use super::lab::{REQUEST, Start, Worker};
 use crate::brokers::rabbitmq::convert;

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use redrive_replay::engine::outcome::{Activity, ReplayOutcome};
-use redrive_replay::run::RunCanary;
+use redrive_replay::settings::RunCanary;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 

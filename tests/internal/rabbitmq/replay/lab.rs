@@ -18,11 +18,11 @@ use redrive_replay::message::{HeaderValue, Message, Outgoing};
 use redrive_replay::plan::messages::{PlanChecklist, PlannedMessages};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::returns::ReturnCriteria;
-use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::run::{
+use redrive_replay::selection::classifier::MessageClassifier;
+use redrive_replay::settings::setting_names::SettingNames;
+use redrive_replay::settings::{
     KeptReason, Limits, MessageDecision, ReplayControls, ReplayTarget, RunCanary, RunFence, RunGuard, RunPace,
 };
-use redrive_replay::selection::classifier::MessageClassifier;
 use redrive_replay::words::BrokerWords;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;

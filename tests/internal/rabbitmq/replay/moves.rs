@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 use tokio_util::sync::CancellationToken;

@@ -11,8 +11,8 @@ use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::exits::ExitKind;
 use redrive_replay::message::death::deaths;
 use redrive_replay::message::{HeaderValue, Message, Properties};
-use redrive_replay::run::{MessageDecision, RunFence};
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::settings::{MessageDecision, RunFence};
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 use serde_json::json;
@@ -113,7 +113,7 @@ async fn replayed_dead_letter_equals_the_original_plus_origin_headers(#[values(V
         vhost.reject(WORK).await;
         vhost.wait_ready(DLQ, 1).await;
         let mut asked = Asked::all();
-        asked.target = redrive_replay::run::ReplayTarget::Queue("fresh".to_owned());
+        asked.target = redrive_replay::settings::ReplayTarget::Queue("fresh".to_owned());
         assert_eq!(asked.go(&vhost).finishes().await.0, ReplayOutcome::Completed);
         let arrived = take_all(&vhost, "fresh").await.remove(0);
         same_but(&arrived, &published, &[QUEUE, EXCHANGE, KEYS, REASON, TIME]);

@@ -6,12 +6,12 @@ use redrive_topology::model::QueueType;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::api::conditions::ReplayReason;
 use crate::brokers::rabbitmq::convert;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, RabbitMqFixture, TestDirectReplay, numbers_of, order, wait_until,
 };
 use crate::internal_tests::rabbitmq::support::Version;
+use crate::resources::conditions::ReplayReason;
 
 const WORK_QUEUES: u32 = 20;
 

@@ -9,7 +9,7 @@ use redrive_replay::dead_letter::failure::Failure;
 use redrive_replay::exits::{MessageSize, OutgoingMessages};
 use redrive_replay::plan::facts::{PreflightFacts, QueueKind};
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use redrive_replay::run::{ReplayTarget, RunCanary, RunGuard};
+use redrive_replay::settings::{ReplayTarget, RunCanary, RunGuard};
 use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 

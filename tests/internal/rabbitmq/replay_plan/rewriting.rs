@@ -5,7 +5,7 @@ use lapin::{BasicProperties, Confirmation};
 use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::rewrite::{PublishAddress, Purpose, STRIPPED, Wire, header, rewrite};
 use redrive_replay::message::{Message, Outgoing, Properties, death};
-use redrive_replay::run::{FailureHandling, Rewriting};
+use redrive_replay::settings::{FailureHandling, Rewriting};
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 

@@ -4,7 +4,7 @@ use lapin::BasicProperties;
 use lapin::options::{BasicPublishOptions, BasicRejectOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use redrive_replay::message::Message;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 use tokio_util::sync::CancellationToken;

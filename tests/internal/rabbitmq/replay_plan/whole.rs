@@ -10,9 +10,9 @@ use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::preflight::{PreflightSeverity, RequestedRun};
 use redrive_replay::plan::{PlanInput, PlannedReplay};
-use redrive_replay::run::{FailureHandling, KeptReason, ReplayTarget, Rewriting, RunFence, RunPace};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::{FailureHandling, KeptReason, ReplayTarget, Rewriting, RunFence, RunPace};
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 

@@ -13,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::scenario::{DLQ, Event, WORK_QUEUE};
 use super::service::Service;
-use crate::api::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline, Time};
 use crate::brokers::interface::{Broker, OpenOptions};
 use crate::controller::consumer_verdicts::LastConsumerCheck;
 use crate::controller::recovery::count::count;
@@ -22,6 +21,7 @@ use crate::controller::recovery::sampling::PipelineSampler;
 use crate::controller::recovery::state::PipelineRecovery;
 use crate::internal_tests::harness::{TestReplay, to_spec};
 use crate::replay_worker::clock::{self, epoch_millis};
+use crate::resources::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline, Time};
 
 /// The time for a plan and the start of a Job.
 const START_TIME: Duration = Duration::from_secs(3);

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::operator::OperatorLog;
 use super::service::LedgerEntry;
-use crate::api::{BreakerState, RecoveryStatus};
+use crate::resources::{BreakerState, RecoveryStatus};
 
 #[derive(Default)]
 pub(super) struct Outcome {

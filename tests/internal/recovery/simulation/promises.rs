@@ -11,7 +11,7 @@ use super::scenario::Framework::{self, *};
 use super::scenario::{BREAKER, Capacity, Consumer, DAY, HOUR, MINUTE, PLAIN, SMALL, Scenario};
 use super::seeds;
 use super::service::{Service, number_of};
-use crate::api::RecoveryState;
+use crate::resources::RecoveryState;
 
 /// No message is lost, repeats are bounded, and each status explains itself.
 pub(super) fn check_every_run(service: &Service, log: &OperatorLog) {

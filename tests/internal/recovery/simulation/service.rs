@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use redrive_replay::message::{HeaderValue, Message, Outgoing};
-use redrive_replay::run::millis;
+use redrive_replay::settings::millis;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, interval, sleep};
 

@@ -8,9 +8,9 @@ use tokio::time::{Instant, sleep};
 
 use super::application::{Application, ConsumerRecord, ERROR_TYPE};
 use super::scenario::{Evidence, Failures, OtherMessages, Scenario};
-use crate::api::conditions::ReplayReason;
-use crate::api::{ProgressOutcome, ReplayProgress, Severity};
 use crate::internal_tests::harness::{BrokerFixture, MemoryFixture, TestReplay, WORK_QUEUE, orders};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{ProgressOutcome, ReplayProgress, Severity};
 
 const SAMPLE: i64 = 50;
 const WITHOUT_EVIDENCE: &str = "without waiting for results";

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use super::{CountSubject, GuardState, GuardStateMachine};
-use crate::run::RunGuard;
 use crate::selection::message_groups::GroupKey;
+use crate::settings::RunGuard;
 
 #[derive(Debug, Default)]
 pub(super) struct BegunGroups {

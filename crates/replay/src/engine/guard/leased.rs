@@ -11,7 +11,7 @@ use crate::engine::options::LeasedRun;
 use crate::engine::pass::Pass;
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, FailedSample, are_too_many};
-use crate::run::RunGuard;
+use crate::settings::RunGuard;
 
 #[derive(Debug, Default)]
 pub(super) struct LeasedGuard {

@@ -3,7 +3,7 @@ use std::time::Duration;
 use proptest::prelude::*;
 
 use super::*;
-use crate::run::RunRamp;
+use crate::settings::RunRamp;
 
 fn pace(per_second: u32, batch: u32) -> RunPace {
     RunPace { per_second, batch, pause: Duration::ZERO, ramp: None, window: 500 }

@@ -8,7 +8,7 @@ use crate::engine::{
     Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, Setup, Tag, TargetObservation,
 };
 use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition};
-use crate::run::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
+use crate::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
 const DEAD_LETTERS: u64 = 200;
 const STEP: Duration = Duration::from_millis(50);

@@ -14,7 +14,7 @@ use crate::exits::planned::PlannedRoutes;
 use crate::exits::{OutgoingMessages, TargetExits, list_exits};
 use crate::message::Outgoing;
 use crate::plan::exit_findings::exit_findings;
-use crate::run::ReplayTarget;
+use crate::settings::ReplayTarget;
 
 const REPLAY_EXCHANGE: &str = "work.return.replay";
 

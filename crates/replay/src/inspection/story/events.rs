@@ -8,7 +8,7 @@ use super::copy::{CopyPlace, HeaderMove, MessageCopy};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, UndoSource};
 use crate::message::fingerprint::Fingerprint;
-use crate::run::{from_epoch_millis, to_epoch_millis};
+use crate::settings::{from_epoch_millis, to_epoch_millis};
 
 pub(super) struct MessageEvidence<'a> {
     pub(super) copies: Vec<&'a MessageCopy>,

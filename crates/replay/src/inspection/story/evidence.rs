@@ -11,7 +11,7 @@ use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEventKind};
 use crate::capabilities::Capabilities;
 use crate::message::fingerprint::Fingerprint;
-use crate::run::to_epoch_millis;
+use crate::settings::to_epoch_millis;
 
 /// A search with more matching copies and audit records is not about one message.
 pub const MAX_MATCHES: usize = 100;

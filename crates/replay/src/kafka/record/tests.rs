@@ -15,9 +15,9 @@ use crate::inspection::search::{SearchableText, TextSearch};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::id::replay_id;
 use crate::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
-use crate::run::{FailureHandling, Rewriting, RunFence};
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::expression::Expression;
+use crate::settings::{FailureHandling, Rewriting, RunFence};
 
 mod last_writer;
 

@@ -9,7 +9,7 @@ use crate::plan::preflight::{
     FANOUT_CHECK, GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,
 };
 use crate::plan::settings::RunSettings;
-use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::settings::setting_names::{NamedSetting, SettingNames};
 
 /// The settings of a run that affect these findings.
 #[derive(Clone, Debug, Default)]

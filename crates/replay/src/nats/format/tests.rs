@@ -15,9 +15,9 @@ use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
 use crate::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
-use crate::run::{FailureHandling, KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
 use crate::selection::{CompiledSelection, Criteria, SelectionAnswer};
+use crate::settings::{FailureHandling, KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 
 const TERMINATED: &[u8] = include_bytes!("../../../../../tests/fuzz/seeds/advisories/terminated");
 const EXHAUSTED: &[u8] = include_bytes!("../../../../../tests/fuzz/seeds/advisories/exhausted");

@@ -8,7 +8,7 @@ use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::exit_findings::exit_findings;
 use crate::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding, TARGET_SUBJECT_CHECK};
 use crate::plan::settings::RunSettings;
-use crate::run::setting_names::NamedSetting;
+use crate::settings::setting_names::NamedSetting;
 
 /// The settings of a run that affect these findings.
 #[derive(Clone, Copy, Debug, Default)]

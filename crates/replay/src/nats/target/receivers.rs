@@ -8,7 +8,7 @@ use crate::nats::format::desired::republishes_to_redrive;
 use crate::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, is_literal_subject, subjects_overlap};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::preflight::FANOUT_CHECK;
-use crate::run::setting_names::NamedSetting;
+use crate::settings::setting_names::NamedSetting;
 
 #[derive(Clone, Debug)]
 pub struct OtherReceiver {

@@ -8,7 +8,7 @@ use crate::exits::{
 use crate::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::preflight::PreflightFinding;
-use crate::run::setting_names::NamedSetting;
+use crate::settings::setting_names::NamedSetting;
 
 /// The bytes that file storage counts in addition to subject, headers and body. Memory storage counts fewer.
 pub(super) const STORAGE_OVERHEAD: u64 = 34;

@@ -7,10 +7,10 @@ use super::*;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::Wire;
 use crate::plan::counts::SelectionCounter;
-use crate::run::{FailureHandling, ReplayTarget, Rewriting};
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifier};
 use crate::selection::message_groups::GroupScope;
+use crate::settings::{FailureHandling, ReplayTarget, Rewriting};
 use crate::sqs::format::{Arn, ReceivedMessage};
 
 const PLANNED: RunFence = RunFence { count: 0, time: 1_800_000_000_000 };

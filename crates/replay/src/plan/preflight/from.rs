@@ -5,7 +5,7 @@ use redrive_topology::read_safety::ReadRefusal;
 
 use super::super::facts::{PreflightFacts, QueueFacts, QueueKind};
 use super::{PreflightFindings, RequestedRun, span};
-use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::settings::setting_names::{NamedSetting, SettingNames};
 
 pub(super) fn check(
     facts: &PreflightFacts,

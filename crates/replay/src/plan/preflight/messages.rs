@@ -8,9 +8,9 @@ use super::{
     UNKNOWN_QUEUE_CHECK, describe_superseded,
 };
 use crate::plan::finding::UNKNOWN_AGE_CHECK;
-use crate::run::KeptReason;
-use crate::run::setting_names::{NamedSetting, SettingNames};
 use crate::selection::classifier::UnjudgedMessages;
+use crate::settings::KeptReason;
+use crate::settings::setting_names::{NamedSetting, SettingNames};
 use crate::words::BrokerWords;
 
 /// Bytes that a replay may add to the headers, names included: ids and counts, and the origin

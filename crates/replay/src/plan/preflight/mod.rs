@@ -19,8 +19,8 @@ use super::facts::PreflightFacts;
 pub use super::finding::{PreflightFinding, PreflightSeverity};
 use super::groups::BLOCKED_CHECK;
 use crate::message::broker::BrokerKind;
-use crate::run::RunGuard;
-use crate::run::setting_names::SettingNames;
+use crate::settings::RunGuard;
+use crate::settings::setting_names::SettingNames;
 use crate::words::BrokerWords;
 
 /// The finding of a plan that has read only a part of the queue.

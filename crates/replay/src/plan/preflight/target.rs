@@ -2,8 +2,8 @@
 
 use super::super::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use super::{PreflightFindings, RequestedRun};
-use crate::run::RunGuard;
-use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::settings::RunGuard;
+use crate::settings::setting_names::{NamedSetting, SettingNames};
 
 /// The maximum number of queues that a finding names.
 const NAMED: usize = 5;

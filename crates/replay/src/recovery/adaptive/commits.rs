@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::run::thresholds::STATISTICS_DELAY;
+use crate::settings::thresholds::STATISTICS_DELAY;
 
 #[derive(Debug, Default)]
 pub(super) struct UncommittedRecords {

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::causes::{CauseRecords, MAX_REMEMBERED};
 use super::tally::FailureTally;
-use crate::run::thresholds::{MAX_TESTS, TEST_MESSAGES};
+use crate::settings::thresholds::{MAX_TESTS, TEST_MESSAGES};
 
 /// Further causes share the last group.
 const MAX_GROUPS: usize = 1_000;

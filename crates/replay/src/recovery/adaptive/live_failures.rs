@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::run::thresholds::RATE_FACTOR;
+use crate::settings::thresholds::RATE_FACTOR;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct OtherDeadLetters {

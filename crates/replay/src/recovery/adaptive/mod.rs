@@ -25,8 +25,8 @@ pub use self::load::{TargetCounts, TargetSample};
 use self::rate::{AdaptiveRate, RoundPace};
 use crate::engine::rate::RateLimit;
 use crate::results::progress::{FailureTime, FinishedMessages};
-use crate::run::RunPace;
-use crate::run::thresholds::{
+use crate::settings::RunPace;
+use crate::settings::thresholds::{
     MAX_FAILED_TESTS, MAX_TESTS, MAX_WAIT, PAUSE_PER_READ, RATE_FACTOR, STATISTICS_DELAY, TEST_INTERVAL,
     TEST_MESSAGES, TICK, WINDOW,
 };

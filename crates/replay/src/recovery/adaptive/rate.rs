@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::tally::FailureTally;
-use crate::run::thresholds::{MAX_TESTS, RATE_FACTOR, TEST_MESSAGES, TICK, WINDOW};
+use crate::settings::thresholds::{MAX_TESTS, RATE_FACTOR, TEST_MESSAGES, TICK, WINDOW};
 
 #[derive(Clone, Copy, Debug)]
 struct SuspectRate {

@@ -2,7 +2,7 @@
 
 use std::ops::{Add, AddAssign};
 
-use crate::run::thresholds::{SIGNIFICANCE, TOLERANCE};
+use crate::settings::thresholds::{SIGNIFICANCE, TOLERANCE};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct FailureTally {

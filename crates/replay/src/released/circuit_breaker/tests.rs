@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::*;
-use crate::run::RunCanary;
+use crate::settings::RunCanary;
 
 fn guard() -> RunGuard {
     RunGuard {

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::position::{QueueOrder, QueuePosition};
-use crate::run::thresholds::{STATISTICS_DELAY, STATISTICS_INTERVAL, TEST_MESSAGES, WINDOW};
+use crate::settings::thresholds::{STATISTICS_DELAY, STATISTICS_INTERVAL, TEST_MESSAGES, WINDOW};
 
 /// How long one message is assumed to stay in work, if nothing shows whether it does.
 pub const MAX_JOB_TIME: Duration = Duration::from_secs(300);

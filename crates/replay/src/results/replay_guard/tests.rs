@@ -1,7 +1,7 @@
 use rstest::rstest;
 
 use super::*;
-use crate::run::RunCanary;
+use crate::settings::RunCanary;
 
 const GUARD: RunGuard = RunGuard {
     stop_on_return_percent: 20,

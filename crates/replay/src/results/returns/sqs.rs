@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use super::ReturnKey;
 use crate::dead_letter::rewrite::header;
 use crate::message::{HeaderValue, Message};
-use crate::run::RunFence;
+use crate::settings::RunFence;
 use crate::sqs::format::{DeadLetterWriter, SqsView, invocation_id};
 
 /// The maximum number of remembered messages. It covers the largest exact plan.

@@ -12,9 +12,9 @@ use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::kafka::record::is_record;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, Outgoing};
-use crate::run::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
 use crate::selection::{CompiledSelection, Criteria};
+use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
 
 pub(super) const SENT_AT: u64 = 1_767_312_000_123;
 pub(super) const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive_replay::engine::{Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, Setup, Tag};
-use redrive_replay::run::{KeptReason, Limits, ReadResources};
+use redrive_replay::settings::{KeptReason, Limits, ReadResources};
 
 use super::properties::{controls, unlimited};
 

@@ -1,7 +1,7 @@
 //! The kinds of messages in the model.
 
 use redrive_replay::engine::MessageAction;
-use redrive_replay::run::KeptReason;
+use redrive_replay::settings::KeptReason;
 
 use super::model::LATER;
 

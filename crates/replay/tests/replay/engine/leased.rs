@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts, ReplayOutcome};
 use redrive_replay::engine::{EngineEvent, LeasedRun, Setup};
-use redrive_replay::run::{Limits, RunFence};
+use redrive_replay::settings::{Limits, RunFence};
 use rstest::rstest;
 
 use super::leased_model::{DeadLetter, FAILURE_TIME, LeasedQueue, LeasedReplay};

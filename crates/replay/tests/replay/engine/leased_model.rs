@@ -9,8 +9,8 @@ use redrive_replay::engine::{
     MessageAction, ReadExtent, ReturnCount, Setup, Tag, TargetObservation, TargetQueueState,
 };
 use redrive_replay::exits::TargetPermit;
-use redrive_replay::run::KeptReason;
 use redrive_replay::selection::message_groups::GroupKey;
+use redrive_replay::settings::KeptReason;
 
 pub(super) const FAILURE_TIME: Duration = Duration::from_secs(90);
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use proptest::prelude::*;
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::engine::{Engine, EngineCommand, EngineEvent, EngineOptions, ReadExtent, Setup};
-use redrive_replay::run::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
+use redrive_replay::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
 use super::capacity::TargetCapacity;
 use super::kinds::Kinds;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::run::RunRamp;
+use redrive_replay::settings::RunRamp;
 
 use super::kinds::Kinds;
 use super::properties::{Run, controls, unlimited};

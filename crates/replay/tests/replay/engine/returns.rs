@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
-use redrive_replay::run::ReplayControls;
+use redrive_replay::settings::ReplayControls;
 
 use super::kinds::Kinds;
 use super::properties::{Run, Step, controls, unlimited};

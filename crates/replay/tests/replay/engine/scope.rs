@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrive_replay::engine::MessageAction;
-use redrive_replay::run::KeptReason;
+use redrive_replay::settings::KeptReason;
 
 use super::kinds::Kinds;
 use super::model::LATER;

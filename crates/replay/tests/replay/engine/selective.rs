@@ -6,7 +6,7 @@ use std::time::Duration;
 use redrive_replay::engine::{
     Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent, Setup, Tag,
 };
-use redrive_replay::run::KeptReason;
+use redrive_replay::settings::KeptReason;
 use rstest::rstest;
 
 use super::properties::{controls, unlimited};

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DlqReplaySpec, ReplayTo, TargetExchange, TargetQueue};
-use crate::api::{ReplayPolicy, rules, schema};
+use crate::resources::{ReplayPolicy, rules, schema};
 
 const MAX_HEADERS: usize = 16;
 const MAX_VALUE: usize = 1_024;

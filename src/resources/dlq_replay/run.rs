@@ -16,19 +16,19 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::header_types::HeaderTypes;
 use redrive_replay::plan::preflight::RequestedRun;
 use redrive_replay::plan::settings::{RunSettings, without_error_texts};
-use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::selection::schedule::{RecoverySchedule, RecoveryScope};
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
-use redrive_replay::{cause, run as replay};
+use redrive_replay::{cause, settings as replay};
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
 
 use self::places::ReplayPlaces;
 use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
-use crate::api::conditions::MAX_MESSAGE;
-use crate::api::{Duration, MissingSettings, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
+use crate::resources::conditions::MAX_MESSAGE;
+use crate::resources::{Duration, MissingSettings, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
 
 /// The default of `select.scanLimit`.
 const DEFAULT_SCAN: i64 = 1_000_000;

@@ -14,10 +14,10 @@ use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
 use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, RunName};
-use crate::api::conditions::ReplayReason;
-use crate::api::field_phrase::FieldPhrase;
-use crate::api::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
-use crate::api::{
+use crate::resources::conditions::ReplayReason;
+use crate::resources::field_phrase::FieldPhrase;
+use crate::resources::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
+use crate::resources::{
     Duration, Guard, OnFailure, Pace, QueueRole, RecoveryOverload, ReplayFrom, ReplayOperation, RetryMode,
     RetryPipeline, RetryPipelineSpec,
 };

@@ -1,11 +1,11 @@
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
-use redrive_replay::run::setting_names::assert_names_no_field;
+use redrive_replay::settings::setting_names::assert_names_no_field;
 use redrive_topology::spec::Identity;
 use redrive_topology::validate::validate;
 
 use super::*;
-use crate::api::RetryPipelineSpec;
+use crate::resources::RetryPipelineSpec;
 
 const NAME: RunName<'static> = RunName { namespace: "shop", name: "orders-1", uid: "uid-1" };
 

@@ -6,7 +6,7 @@
 use kube::ResourceExt;
 
 use super::{InventoryState, ObjectKind, RetryPipeline};
-use crate::api::conditions::{Condition, PipelineCondition, PipelineReason};
+use crate::resources::conditions::{Condition, PipelineCondition, PipelineReason};
 
 impl RetryPipeline {
     /// Why the pipeline's dead letters currently can't be replayed, surveyed, or read in the team console.

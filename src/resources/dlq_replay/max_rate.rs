@@ -1,7 +1,7 @@
 //! The pipeline's `maxRate` caps the rate of a replay, before and during its run.
 
 use super::{DlqReplay, DlqReplaySpec, Finding, Severity};
-use crate::api::{ReplayPolicy, RetryPipeline};
+use crate::resources::{ReplayPolicy, RetryPipeline};
 
 impl DlqReplaySpec {
     pub(crate) fn within_max_rate(&self, policy: &ReplayPolicy) -> Self {

@@ -415,7 +415,7 @@ pub struct ReplayRecord {
     pub finished: Time,
     /// Replay, SetAside or Discard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub operation: Option<crate::api::ReplayOperation>,
+    pub operation: Option<crate::resources::ReplayOperation>,
     /// How many messages it moved, including uncounted ones.
     pub moved: i64,
     /// A hash of its spec.from, unless that is the dead-letter queue.

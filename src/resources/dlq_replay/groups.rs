@@ -6,7 +6,7 @@ use redrive_replay::plan::messages::PlannedMessages;
 
 use super::plan::MAX_FINDING;
 use super::{Finding, ReplayPlan, Severity};
-use crate::api::conditions::cut;
+use crate::resources::conditions::cut;
 
 /// This finding ends with the digest of the stored list.
 const GROUPS_CHECK: &str = "MessageGroups";

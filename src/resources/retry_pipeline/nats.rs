@@ -110,7 +110,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::api::{DlqReplay, RetryPipeline};
+    use crate::resources::{DlqReplay, RetryPipeline};
 
     fn example() -> Value {
         serde_yaml::from_str(include_str!("../../../examples/nats.yaml")).unwrap()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::api::{DlqReplay, DlqReplaySpec, EditedTarget, ReplayTo, RetryPipelineSpec, TargetQueue};
+use crate::resources::{DlqReplay, DlqReplaySpec, EditedTarget, ReplayTo, RetryPipelineSpec, TargetQueue};
 
 impl DlqReplaySpec {
     /// The spec with that queue as its target, so that the pipeline's policy and the grants apply to it.

@@ -1,13 +1,13 @@
 //! Pace and guard with their defaults; both may change while a run is under way.
 
-use redrive_replay::run as replay;
-use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::settings as replay;
+use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_topology::validate::Problem;
 
 use super::super::DlqReplaySpec;
 use super::add;
-use crate::api::rules::{ADAPTIVE_NEEDS_CONSUMERS, describe_guard_of_adaptive_pace};
-use crate::api::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPolicy};
+use crate::resources::rules::{ADAPTIVE_NEEDS_CONSUMERS, describe_guard_of_adaptive_pace};
+use crate::resources::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPolicy};
 
 /// The default of `guard.waitForReturns`.
 const DEFAULT_WAIT_FOR_RETURNS: Duration = Duration::from_secs(1);

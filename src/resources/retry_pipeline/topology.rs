@@ -9,7 +9,7 @@ use super::{
     Backoff, ChosenQueueType, DeadLetter, DeletionPolicy, Jitter, NativeRetry, Ownership, Retry, RetryMode,
     RetryPipeline, RetryPipelineSpec, Settings, Source,
 };
-use crate::api::Duration;
+use crate::resources::Duration;
 
 /// The default of `retry.delays`, in milliseconds.
 const DEFAULT_DELAYS: [i64; 4] = [5_000, 30_000, 120_000, 600_000];

@@ -7,7 +7,7 @@
 use redrive_replay::cause::ID_PATTERN;
 use redrive_replay::edit::PROTECTED_HEADERS;
 use redrive_replay::message::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
-use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use serde_json::{Value, json};
 
 use super::schema;

@@ -1,8 +1,8 @@
 //! Resolves the queue that a run reads and its target to names on the broker.
 
 use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use redrive_replay::run::ReplayTarget;
-use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::settings::ReplayTarget;
+use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
 use redrive_topology::names;
 use redrive_topology::pipeline::{Pipeline, PipelineNames, REPLAY_LIMIT_CATEGORY};
@@ -11,7 +11,7 @@ use redrive_topology::validate::Problem;
 
 use super::super::{DlqReplaySpec, ReplayFrom, ReplayTo};
 use super::add;
-use crate::api::{ReplayPolicy, rules};
+use crate::resources::{ReplayPolicy, rules};
 
 /// The queues of a run, by a pipeline or by the names that a user has given.
 pub(super) struct ReplayPlaces {

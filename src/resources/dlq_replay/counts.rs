@@ -3,7 +3,7 @@
 use super::{
     DlqReplay, ProgressState, ReplayPlan, ReplayProgress, ReplaySummary, StayReason, StayedMessages,
 };
-use crate::api::conditions::{ReplayReason, now};
+use crate::resources::conditions::{ReplayReason, now};
 
 impl ReplayProgress {
     /// Whether the replay has made its last move, and only waits for the consumers' results.

@@ -3,7 +3,7 @@
 use redrive_replay::selection::Expression;
 
 use super::{DlqReplaySpec, ReplayTo};
-use crate::api::{PolicyNeed, ReplayPolicy, RetryPipeline, Selection};
+use crate::resources::{PolicyNeed, ReplayPolicy, RetryPipeline, Selection};
 
 impl DlqReplaySpec {
     pub(crate) fn policy_needs(&self, pipeline: &RetryPipeline) -> Vec<PolicyNeed> {

@@ -12,7 +12,7 @@ use super::super::conditions::PipelineCondition;
 use super::super::schema;
 use super::sqs_rules::is_target_name;
 use super::{ClusterRef, KafkaBroker, NatsBroker, RetryPipelineSpec, SecretRef, SqsBroker};
-use crate::api::conditions::PipelineReason;
+use crate::resources::conditions::PipelineReason;
 
 /// How to find the broker and how to log in.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]

@@ -10,7 +10,7 @@ use redrive_topology::read_safety::UNREADABLE_WARNING;
 use serde_json::{Value, json};
 
 use super::{ALL_HEADERS, ReplayPolicy, ReplayPreset, RetryPipeline, RetryPipelineSpec, TargetKind};
-use crate::api::conditions::PipelineCondition;
+use crate::resources::conditions::PipelineCondition;
 
 /// Something that a job needs from its pipeline.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,10 +5,10 @@ use redrive_topology::pipeline::Pipeline;
 use redrive_topology::validate::Problem;
 
 use super::places;
-use crate::api::{ReplayOperation, ReplayPolicy, rules};
+use crate::resources::{ReplayOperation, ReplayPolicy, rules};
 
 /// The field of a replay to which a problem with `replayPolicy.keepOriginals` is attributed.
-pub(in crate::api::dlq_replay) const KEEP_ORIGINALS_FIELD: &str = "pipelineRef";
+pub(in crate::resources::dlq_replay) const KEEP_ORIGINALS_FIELD: &str = "pipelineRef";
 
 /// Chooses the queue for the originals, if the run needs one. A message that is set aside is its own copy.
 pub(super) fn choose_originals_queue(

@@ -5,7 +5,7 @@
 
 use super::DlqReplaySpec;
 use super::run::numbers::{DEFAULT_BATCH, DEFAULT_RATE, DEFAULT_WINDOW, MAX_RATE};
-use crate::api::ReplayOperation;
+use crate::resources::ReplayOperation;
 
 /// Each batch waits for a check of the queues, and each window for its confirms.
 const BATCHES_PER_SECOND: i32 = 10;
@@ -47,7 +47,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::api::ReplayTo;
+    use crate::resources::ReplayTo;
 
     #[rstest]
     #[case::slow(json!({"messagesPerSecond": 500}), None, None)]

@@ -7,7 +7,8 @@ use super::cause_notes::CauseNoteSet;
 use super::{DlqReplay, RetryPipeline};
 
 /// The first line of each generated file.
-const HEADER: &str = "# Generated from the types in src/api: UPDATE_CRDS=1 cargo test --test fast crds::\n";
+const HEADER: &str =
+    "# Generated from the types in src/resources: UPDATE_CRDS=1 cargo test --test fast crds::\n";
 
 /// The definitions of all kinds.
 pub fn all() -> Vec<CustomResourceDefinition> {

@@ -14,8 +14,8 @@ use super::{
     Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, Severity,
     VariantCount,
 };
-use crate::api::conditions::{cut, now};
-use crate::api::{Duration, ReplayOperation, Time};
+use crate::resources::conditions::{cut, now};
+use crate::resources::{Duration, ReplayOperation, Time};
 
 /// The maximum number of findings, and of routes, in a status.
 pub(crate) const MAX_PLAN_ITEMS: usize = 64;

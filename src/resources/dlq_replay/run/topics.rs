@@ -2,12 +2,12 @@
 
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
+use redrive_replay::settings::ReplayTarget;
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::validate::Problem;
 
 use super::super::{DlqReplaySpec, Expiration, ReplayFrom, ReplayTo};
-use crate::api::{RetryPipelineSpec, TargetKind};
+use crate::resources::{RetryPipelineSpec, TargetKind};
 
 impl RetryPipelineSpec {
     /// The queues in which this pipeline's messages can fail, including its replay topic.
@@ -46,7 +46,7 @@ impl RetryPipelineSpec {
     }
 
     /// Admission can't refuse these fields, because it doesn't see the replay's pipeline.
-    pub(in crate::api::dlq_replay) fn refuse_inapplicable_fields(
+    pub(in crate::resources::dlq_replay) fn refuse_inapplicable_fields(
         &self,
         replay: &DlqReplaySpec,
     ) -> Result<(), Vec<Problem>> {
@@ -108,7 +108,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::api::{DlqReplay, InvalidRun, RetryPipeline};
+    use crate::resources::{DlqReplay, InvalidRun, RetryPipeline};
 
     fn to_settings(mut replay: Value) -> Result<RunSettings, InvalidRun> {
         // The replay topic counts as the target WorkQueue.

@@ -1,8 +1,8 @@
 use rstest::rstest;
 
 use super::*;
-use crate::api::conditions::MAX_MESSAGE;
-use crate::api::{DlqReplay, InvalidRun};
+use crate::resources::conditions::MAX_MESSAGE;
+use crate::resources::{DlqReplay, InvalidRun};
 
 fn pipeline(spec: &Value, patch: &Value) -> RetryPipeline {
     let mut object = json!({

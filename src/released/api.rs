@@ -1,0 +1,3 @@
+//! The resources as public types.
+
+pub use crate::resources::*;

@@ -1,9 +1,10 @@
 //! A broker in memory, for tests with paused time. The contract suite holds it to the behaviour of RabbitMQ.
 //!
-//! It has one vhost, queues with a length limit and a dead-letter queue, locks, and replay exchanges. A replay's target
+//! It has one vhost, queues with a length limit, a TTL, priorities and a dead-letter queue, locks, and replay exchanges. A replay's target
 //! is a queue or a discard: tests of other targets need RabbitMQ.
 
 mod application;
+mod expiry;
 mod queue;
 mod session;
 mod simulation;

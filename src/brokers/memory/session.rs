@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::MemoryBroker;
+use super::expiry::ExpiringTarget;
 use super::queue::{MAX_HEADER_SIZE, MemoryPlanCheck, OpenQueue};
 use super::state::{BrokerState, Connection};
 use crate::brokers::interface::{
@@ -33,6 +34,7 @@ pub(super) struct MemoryTransfer {
     from: String,
     /// `None` for a discard.
     target: Option<String>,
+    expiring: Option<Mutex<ExpiringTarget>>,
 }
 
 impl MemoryTransfer {
@@ -48,7 +50,12 @@ impl MemoryTransfer {
             replay_exchange: check.facts.replay_exchange,
             ..TransferFacts::default()
         };
-        Ok(Self { broker, facts, from: settings.from.clone(), target })
+        let expiring = target.as_ref().and_then(|name| {
+            let state = broker.state.0.borrow();
+            let queue = state.queues.get(name).filter(|queue| queue.ttl.is_some())?;
+            Some(Mutex::new(ExpiringTarget::new(name, queue)))
+        });
+        Ok(Self { broker, facts, from: settings.from.clone(), target, expiring })
     }
 }
 
@@ -56,14 +63,18 @@ impl TargetCheck for MemoryTransfer {
     fn check_target<'a>(
         &'a self,
         session: &'a dyn TransferSession,
-        _: RunDepth,
+        run: RunDepth,
     ) -> BoxFuture<'a, Result<TargetReport, BrokerError>> {
         Box::pin(async move {
             let Some(name) = &self.target else { return Ok(TargetReport::default()) };
             let target = session.count_queue(name).await?.into_target_state(name);
             let state = self.broker.state.0.borrow();
-            let permit = state.queues.get(name).map_or(TargetPermit::Allows(0), |queue| queue.permit(name));
-            Ok(TargetReport { target: Some(target), observation: Some(TargetObservation::new(permit)) })
+            let observation = match (state.queues.get(name), &self.expiring) {
+                (Some(queue), Some(expiring)) => expiring.lock().observe(queue, run),
+                (Some(queue), None) => TargetObservation::new(queue.permit(name)),
+                (None, _) => TargetObservation::new(TargetPermit::Allows(0)),
+            };
+            Ok(TargetReport { target: Some(target), observation: Some(observation) })
         })
     }
 }
@@ -95,7 +106,7 @@ impl Transfer for MemoryTransfer {
     }
 }
 
-/// The only exit is the length limit, which each check of the queues reads.
+/// The only exits are the length limit and the TTL, which each check of the queues reads.
 impl ExitWatch for MemoryTransfer {
     fn current(&self) -> TargetExits {
         let state = self.broker.state.0.borrow();
@@ -104,12 +115,12 @@ impl ExitWatch for MemoryTransfer {
         TargetExits {
             delay: delays.values().sum(),
             delay_queues: delays.into_keys().collect(),
-            ..TargetExits::default()
+            ..self.expiring.as_ref().map(|target| target.lock().monitor.exits().clone()).unwrap_or_default()
         }
     }
 
     fn unverified(&self) -> UnverifiedExits {
-        UnverifiedExits::default()
+        self.expiring.as_ref().map(|target| target.lock().monitor.unverified()).unwrap_or_default()
     }
 
     fn add(&self, _: &Outgoing) {}

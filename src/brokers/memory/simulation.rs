@@ -21,6 +21,15 @@ impl MemoryBroker {
         self.change_queue(name, |queue| queue.delay = Some(delay));
     }
 
+    /// Applies to the messages that arrive from now on.
+    pub(crate) fn set_ttl(&self, name: &str, ttl: Duration) {
+        self.change_queue(name, |queue| queue.ttl = Some(ttl));
+    }
+
+    pub(crate) fn drop_expired(&self, name: &str) {
+        self.change_queue(name, MemoryQueue::drop_expired);
+    }
+
     /// Moves the oldest message, as its TTL would.
     pub(crate) fn expire_oldest(&self, from: &str, to: &str) {
         let (_, oldest) = self.change_queue(from, |queue| queue.messages.pop_first()).expect("a message");

@@ -1,5 +1,6 @@
 //! The queues of the broker, and the connections that hold their messages and locks.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use redrive_replay::message::{Message, Outgoing};
 use redrive_replay::results::progress::{QueueOrder, QueuePosition};
 use redrive_replay::settings::thresholds::STATISTICS_DELAY;
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::USER;
 use crate::brokers::interface::{BrokerError, ClientActivity};
@@ -37,7 +38,12 @@ pub(super) struct MemoryQueue {
     pub(super) consumers: BTreeSet<ConnectionId>,
     /// Above it the queue drops its oldest ready message.
     pub(super) max_length: Option<u64>,
+    /// It drops ready messages that have arrived longer ago.
+    pub(super) ttl: Option<Duration>,
     pub(super) dead_letter_queue: Option<String>,
+    pub(super) redeliveries: u64,
+    /// Set once it has had a message with a priority.
+    pub(super) has_priorities: bool,
     pub(super) counters: ClientActivity,
     /// What observers see, once a test updates the statistics itself. Until then they are always current.
     pub(super) statistics: Option<ClientActivity>,
@@ -50,6 +56,8 @@ pub(super) struct MemoryQueue {
 pub(super) struct StoredMessage {
     pub(super) message: Message,
     pub(super) holder: Option<ConnectionId>,
+    /// By the TTL at its arrival.
+    expires: Option<Instant>,
 }
 
 /// A delivered message, and its key in [`MemoryQueue::messages`].
@@ -86,23 +94,35 @@ impl MemoryQueue {
         let ClientActivity { ready, held, delivered, .. } = reported;
         let order = match self.offsets_per_message {
             Some(_) => QueueOrder::Offsets([(0, delivered..delivered + ready)].into()),
-            None => QueueOrder::Deliveries(Some(delivered)),
+            None => QueueOrder::Deliveries(Some(delivered.saturating_sub(self.redeliveries))),
         };
         let delay = if self.statistics.is_some() { STATISTICS_DELAY } else { Duration::ZERO };
-        QueuePosition { ready, held, delay, order, ..QueuePosition::default() }
+        let deliveries = Some(delivered).filter(|count| *count > 0 && self.offsets_per_message.is_none());
+        QueuePosition { ready, held, delay, order, deliveries, has_priorities: self.has_priorities }
     }
 
-    /// Delivers at most `limit` ready messages, the oldest first.
+    /// Delivers at most `limit` ready messages, by their priority and then by their age.
     pub(super) fn deliver(&mut self, holder: ConnectionId, limit: usize) -> Vec<HeldMessage> {
-        let ready = self.messages.iter_mut().filter(|(_, stored)| stored.holder.is_none());
-        let delivered = Vec::from_iter(ready.take(limit).map(|(id, stored)| {
+        let mut ready =
+            Vec::from_iter(self.messages.iter_mut().filter(|(_, stored)| stored.holder.is_none()));
+        if self.has_priorities {
+            ready.sort_by_key(|(_, stored)| Reverse(stored.message.properties.priority));
+        }
+        let delivered = Vec::from_iter(ready.into_iter().take(limit).map(|(id, stored)| {
             let message = stored.message.clone();
+            self.redeliveries += u64::from(message.redelivered);
             stored.holder = Some(holder);
             stored.message.redelivered = true;
             HeldMessage { id: *id, message }
         }));
         self.counters.delivered += delivered.len() as u64;
         delivered
+    }
+
+    pub(super) fn drop_expired(&mut self) {
+        let now = Instant::now();
+        self.messages
+            .retain(|_, stored| stored.holder.is_some() || stored.expires.is_none_or(|time| now < time));
     }
 
     pub(super) fn acknowledge(&mut self, id: u64) {
@@ -138,7 +158,10 @@ impl BrokerState {
         let Outgoing { exchange, routing_key, properties, body } = outgoing;
         let message = Message { exchange, routing_key, redelivered: false, properties, body };
         self.last_id += 1;
-        queue.messages.insert(self.last_id, StoredMessage { message, holder: None });
+        // Only a work queue is declared with priorities.
+        queue.has_priorities |= message.properties.priority.is_some() && queue.dead_letter_queue.is_some();
+        let expires = queue.ttl.map(|ttl| Instant::now() + ttl);
+        queue.messages.insert(self.last_id, StoredMessage { message, holder: None, expires });
         if queue.max_length.is_some_and(|limit| queue.ready() > limit) {
             queue.messages.extract_if(.., |_, stored| stored.holder.is_none()).next();
         }

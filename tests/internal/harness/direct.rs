@@ -14,7 +14,7 @@ use super::{DLQ, to_spec};
 use crate::actions::direct_replay::{DirectReplay, PartObserver};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::Broker;
-use crate::resources::{DlqReplay, ReplaySummary};
+use crate::resources::{DlqReplay, ReplayProgress, ReplaySummary};
 
 pub(crate) struct TestDirectReplay {
     pub(crate) cancel: CancellationToken,
@@ -24,6 +24,8 @@ pub(crate) struct TestDirectReplay {
 
 pub(crate) struct EndedPart {
     pub(crate) summary: ReplaySummary,
+    /// Each progress that was shown.
+    pub(crate) history: Vec<ReplayProgress>,
     /// The numbers of the orders in its archive.
     pub(crate) archived: Vec<u32>,
     /// The numbers of the orders whose audit records have the part's uid.
@@ -31,7 +33,7 @@ pub(crate) struct EndedPart {
 }
 
 #[derive(Default)]
-struct Summaries(BTreeMap<usize, ReplaySummary>);
+struct Summaries(BTreeMap<usize, ReplaySummary>, BTreeMap<usize, Vec<ReplayProgress>>);
 
 impl PartObserver for Summaries {
     fn on_skipped(&mut self, _: usize) {}
@@ -40,9 +42,12 @@ impl PartObserver for Summaries {
 
     fn on_start(&mut self, _: usize) {}
 
-    fn on_progress(&mut self, _: usize, _: &DlqReplay) {}
+    fn on_progress(&mut self, index: usize, replay: &DlqReplay) {
+        self.1.entry(index).or_default().extend(replay.progress().cloned());
+    }
 
-    fn on_end(&mut self, index: usize, _: &DlqReplay, summary: ReplaySummary) {
+    fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
+        self.on_progress(index, replay);
         self.0.insert(index, summary);
     }
 }
@@ -83,7 +88,7 @@ impl TestDirectReplay {
             let audited = to_numbers(records.iter().filter(|record| record["run"]["uid"].as_str() == uid));
             ended.insert(
                 part.replay.plan().unwrap().routes[0].clone(),
-                EndedPart { summary, archived, audited },
+                EndedPart { summary, history: summaries.1[&index].clone(), archived, audited },
             );
         }
         ended

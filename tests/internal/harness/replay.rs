@@ -54,9 +54,18 @@ impl TestReplay {
         fixture: &impl BrokerFixture,
         changes: Value,
     ) -> Result<Self, ScanError> {
+        let settings = Self::to_settings(&*broker, fixture, &changes);
+        Self::plan_run(broker, settings).await
+    }
+
+    pub(crate) fn to_settings(
+        broker: &dyn Broker,
+        fixture: &impl BrokerFixture,
+        changes: &Value,
+    ) -> RunSettings {
         let uid = format!("{:016x}", getrandom::u64().unwrap());
         let name = RunName { namespace: "shop", name: &uid, uid: &uid };
-        let mut settings = to_spec(&changes)
+        let mut settings = to_spec(changes)
             .to_direct_settings(
                 name,
                 fixture.dlq_name(),
@@ -66,7 +75,7 @@ impl TestReplay {
             )
             .unwrap();
         settings.replay_exchange.take_if(|_| !broker.capabilities().has_exchanges);
-        Self::plan_run(broker, RunSettings { vhost: fixture.vhost().to_owned(), ..settings }).await
+        RunSettings { vhost: fixture.vhost().to_owned(), ..settings }
     }
 
     pub(crate) async fn plan_run(broker: Arc<dyn Broker>, run: RunSettings) -> Result<Self, ScanError> {

@@ -14,6 +14,8 @@ use crate::resources::ReplayProgress;
 
 pub(crate) struct ReplayStorage {
     pub(crate) progress: watch::Sender<ReplayProgress>,
+    /// Each progress that was saved.
+    pub(crate) history: Mutex<Vec<ReplayProgress>>,
     pub(crate) directive: watch::Sender<Directive>,
     pub(crate) audit_records: Mutex<Vec<Vec<u8>>>,
     pub(crate) refuses_records: AtomicBool,
@@ -26,6 +28,7 @@ impl ReplayStorage {
     pub(super) fn new(directive: Directive) -> Self {
         Self {
             progress: watch::Sender::default(),
+            history: Mutex::default(),
             directive: watch::Sender::new(directive),
             audit_records: Mutex::default(),
             refuses_records: AtomicBool::default(),
@@ -69,6 +72,7 @@ impl ReplayStore for WorkerStorage {
                 return Err(StoreError("the store is down".into()));
             }
             self.storage.progress.send_replace(progress.clone());
+            self.storage.history.lock().unwrap().push(progress.clone());
             self.storage.saves.fetch_add(1, Ordering::Relaxed);
             self.step().await;
             Ok(())

@@ -1,8 +1,10 @@
-//! Replays with default settings into busy queues, in simulated time: the real planner and worker on the in-memory
-//! broker. Each seed draws the consumers, the other messages and the broker's evidence independently.
+//! Replays with default settings into busy queues, in simulated time: the real planner, run and driver on the in-memory
+//! broker. Each seed draws the consumers, the target, the other messages and the broker's evidence independently. Every
+//! promise of the replay guide is checked in every mode, against the consumers' own record.
 //!
-//! `REDRIVE_SEEDS` multiplies the number of seeds. A failed test prints its scenario.
+//! `REDRIVE_SEEDS` multiplies the number of seeds. A failed test prints its scenarios, and `--nocapture` prints all.
 
 mod application;
 mod promises;
+mod replay;
 mod scenario;

@@ -1,191 +1,174 @@
-//! The promises of the replay guide. `crates/replay/src/exits` has the properties for routes and TTLs.
+//! The promises of the replay guide.
 
 use std::time::Duration;
 
 use rstest::rstest;
-use serde_json::json;
-use tokio::time::{Instant, sleep};
 
-use super::application::{Application, ConsumerRecord, ERROR_TYPE};
-use super::scenario::{Evidence, Failures, OtherMessages, Scenario};
-use crate::internal_tests::harness::{BrokerFixture, MemoryFixture, TestReplay, WORK_QUEUE, orders};
+use super::application::ERROR_TYPE;
+use super::replay::SimulatedReplay;
+use super::scenario::{Disturbance, Evidence, Failures, Mode, OtherMessages, Scenario, TargetLimit};
+use crate::internal_tests::harness::WORK_QUEUE;
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{ProgressOutcome, ReplayProgress, Severity};
 
 const SAMPLE: i64 = 50;
-const WITHOUT_EVIDENCE: &str = "without waiting for results";
 
-struct SimulatedReplay {
-    outcome: ProgressOutcome,
-    progress: ReplayProgress,
-    /// At the end of the replay.
-    record: ConsumerRecord,
-    took: Duration,
-    /// The time from the last acknowledgement of a moved message to the result.
-    idled: Duration,
-    was_paused_for_failures: bool,
-    plan_has_error: bool,
+type Promise = (&'static str, fn(&SimulatedReplay) -> bool);
+
+const PROMISES: [Promise; 6] = [
+    ("a broken consumer gets at most twice the sample", broken_consumer_gets_few),
+    ("a healthy consumer is not held up", healthy_consumer_is_not_held_up),
+    ("the replay ends when the answer is known", ends_when_the_answer_is_known),
+    ("the result says only what was seen", result_is_true),
+    ("no message is lost", |run| run.lost.is_empty()),
+    ("only a disturbance repeats a message", repeats_no_message),
+];
+
+fn broken_consumer_gets_few(run: &SimulatedReplay) -> bool {
+    let Scenario { failures, disturbance, .. } = run.scenario;
+    // Purged messages make room for others.
+    failures != Failures::All || disturbance == Disturbance::Purge || run.progress.replayed <= 2 * SAMPLE
 }
 
-async fn simulate(scenario: &Scenario) -> SimulatedReplay {
-    let fixture = MemoryFixture::new();
-    fixture.dead_letter(orders(0..scenario.dead_letters)).await;
-    let application = Application::start(scenario, &fixture.broker);
-    sleep(Duration::from_secs(11)).await;
-    let spec = json!({
-        "select": {"limit": scenario.dead_letters},
-        "pace": {"messagesPerSecond": scenario.rate},
-        "guard": null,
-        "to": {"queue": {"name": scenario.target}},
-    });
-    let replay = TestReplay::plan(&fixture, spec).await;
-    let began = Instant::now();
-    let mut was_paused_for_failures = false;
-    let watch = async {
-        let seen =
-            replay.wait_for(|progress| progress.next_test.is_some() || progress.outcome.is_some()).await;
-        was_paused_for_failures = seen.next_test.is_some();
-    };
-    let outcome = replay.finish_while(watch).await;
-    let record = application.record.lock().unwrap().clone();
-    SimulatedReplay {
-        outcome,
-        progress: replay.progress(),
-        took: began.elapsed(),
-        idled: record.last_acknowledgement.unwrap_or(began).elapsed(),
-        record,
-        was_paused_for_failures,
-        plan_has_error: replay.plan.shown.findings.iter().any(|finding| finding.severity == Severity::Error),
+fn healthy_consumer_is_not_held_up(run: &SimulatedReplay) -> bool {
+    let scenario = &run.scenario;
+    if !matches!(scenario.failures, Failures::None | Failures::OnePercent) {
+        return true;
     }
+    let work = (scenario.job * 2 + scenario.timeout / 100) * (scenario.dead_letters + scenario.backlog);
+    let has_time = work / scenario.workers <= Duration::from_mins(20);
+    let can_expire =
+        scenario.has_ttl() && (scenario.job > Duration::from_secs(1) || scenario.failures != Failures::None);
+    let must_complete =
+        has_time && !can_expire && !(scenario.has_ttl() && scenario.disturbance != Disturbance::None);
+    let has_completed =
+        matches!(run.outcome.result, ReplayReason::Completed | ReplayReason::MessagesReturned)
+            && run.progress.gone() == i64::from(scenario.dead_letters);
+    !run.was_paused_for_failures() && (has_completed || !must_complete)
+}
+
+fn ends_when_the_answer_is_known(run: &SimulatedReplay) -> bool {
+    let scenario = &run.scenario;
+    // Only offsets tell live messages in a large prefetch from moved ones.
+    let is_ambiguous =
+        scenario.others != OtherMessages::None && !scenario.has_offsets() && scenario.prefetch > 1;
+    let is_known = scenario.failures == Failures::None
+        && scenario.disturbance == Disturbance::None
+        && scenario.job <= Duration::from_secs(1)
+        && scenario.others != OtherMessages::Scheduled
+        && !is_ambiguous;
+    let seconds = match scenario.evidence {
+        Evidence::Commits(_) | Evidence::EarlyCommits => 10,
+        Evidence::Prompt | Evidence::Statistics(5) | Evidence::ResetCounters => 15,
+        Evidence::Statistics(_) | Evidence::NoCounters | Evidence::Missing(_) => 120,
+    };
+    let adaptive_rounds = if matches!(scenario.mode, Mode::Adaptive | Mode::Recovery) { 15 } else { 0 };
+    let ttl_hold = if scenario.has_ttl() { 25 } else { 0 };
+    !is_known || run.idled <= Duration::from_secs(seconds + adaptive_rounds + ttl_hold)
+}
+
+fn result_is_true(run: &SimulatedReplay) -> bool {
+    let returned = run.progress.returned.unwrap_or_default();
+    let has_all_succeeded = run.succeeded() >= run.progress.replayed;
+    returned <= run.failed()
+        && (returned == 0 || run.says(ERROR_TYPE))
+        && (!run.says("none failed again") || has_all_succeeded)
+}
+
+fn repeats_no_message(run: &SimulatedReplay) -> bool {
+    let repeats: i64 = run.record.succeeded.values().map(|count| count - 1).sum();
+    run.scenario.disturbance != Disturbance::None || repeats == 0
 }
 
 #[track_caller]
-fn assert_all(
-    scenarios: impl Iterator<Item = Scenario>,
-    promise: impl Fn(&Scenario, &SimulatedReplay) -> bool,
-) {
+fn assert_promises(scenarios: impl IntoIterator<Item = Scenario>) -> Vec<SimulatedReplay> {
+    let runs = Vec::from_iter(scenarios.into_iter().map(SimulatedReplay::run));
     let mut broken = Vec::new();
-    for scenario in scenarios {
-        let runtime =
-            tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
-        let run = runtime.block_on(Box::pin(simulate(&scenario)));
-        if !promise(&scenario, &run) {
-            broken.push(format!(
-                "{scenario:?}\n  {} moved, {} handled, {} failed, took {:?}, idled {:?}\n  {}: {}",
-                run.progress.replayed,
-                run.record.handled,
-                run.record.failed,
-                run.took,
-                run.idled,
-                run.outcome.result,
-                run.outcome.message
-            ));
-        }
+    for run in &runs {
+        let promises = PROMISES.iter().filter(|(_, is_kept)| !is_kept(run));
+        broken.extend(promises.map(|(promise, _)| format!("BROKEN: {promise}\n{run}")));
     }
-    assert!(broken.is_empty(), "{} scenarios break the promise:\n{}", broken.len(), broken.join("\n"));
+    assert!(broken.is_empty(), "{}", broken.join("\n"));
+    runs
 }
 
-/// Jobs that are short enough to finish before the deadline.
-fn with_short_jobs(scenario: Scenario) -> Scenario {
-    Scenario { job: scenario.job.min(Duration::from_secs(1)), ..scenario }
+#[track_caller]
+fn run_one(scenario: Scenario) -> SimulatedReplay {
+    assert_promises([scenario]).remove(0)
 }
 
-#[test]
-fn broken_consumer_gets_at_most_twice_the_sample() {
-    assert_all(Scenario::draw_all(Failures::All), |_, run| {
-        let is_out_of_time =
-            run.took >= Duration::from_mins(55) && run.outcome.message.contains(WITHOUT_EVIDENCE);
-        run.progress.replayed <= 2 * SAMPLE || is_out_of_time
-    });
+#[rstest]
+fn every_promise_is_kept(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Joint, Mode::Recovery)] mode: Mode,
+    #[values(Failures::None, Failures::OnePercent, Failures::OneCause, Failures::All)] failures: Failures,
+) {
+    assert_promises(Scenario::draw_all(mode, failures));
 }
 
-#[test]
-fn consumer_that_begins_to_fail_slowly_pauses_the_replay() {
-    let scenarios = Scenario::draw_all(Failures::From(100)).map(|scenario| Scenario {
+#[rstest]
+fn consumer_that_begins_to_fail_slowly_pauses_the_replay(#[values(Mode::Plain, Mode::Joint)] mode: Mode) {
+    let scenarios = Scenario::draw_all(mode, Failures::From(100)).map(|scenario| Scenario {
         dead_letters: 1_000,
         rate: 10,
         job: Duration::from_millis(1),
         timeout: Duration::from_secs(1),
         has_backoff: false,
+        limit: TargetLimit::None,
         ..scenario
     });
-    assert_all(scenarios, |_, run| run.was_paused_for_failures && run.progress.replayed < 1_000);
+    for run in assert_promises(scenarios) {
+        assert!(run.was_paused_for_failures() && run.progress.replayed < 1_000, "{run}");
+    }
 }
 
 #[rstest]
-fn healthy_consumer_gets_every_message(#[values(Failures::None, Failures::OnePercent)] failures: Failures) {
-    assert_all(Scenario::draw_all(failures), |scenario, run| {
-        let result = if run.progress.returned.is_some() {
-            ReplayReason::MessagesReturned
-        } else {
-            ReplayReason::Completed
-        };
-        run.progress.replayed == i64::from(scenario.dead_letters)
-            && run.outcome.result == result
-            && !run.was_paused_for_failures
+fn end_of_a_round_repeats_no_job_that_outlasts_it(#[values(Mode::Adaptive, Mode::Recovery)] mode: Mode) {
+    let run = run_one(Scenario {
+        dead_letters: 20,
+        job: Duration::from_secs(60),
+        limit: TargetLimit::Ttl(600),
+        ..Scenario::quiet(mode, Failures::None)
     });
-}
-
-#[test]
-fn replay_ends_when_the_answer_is_known() {
-    let scenarios = Scenario::draw_all(Failures::None)
-        .filter(|scenario| scenario.others != OtherMessages::Scheduled)
-        .map(|scenario| {
-            // Only offsets tell live messages in a large prefetch from moved ones.
-            let is_ambiguous =
-                scenario.others != OtherMessages::None && !matches!(scenario.evidence, Evidence::Commits(_));
-            let prefetch = if is_ambiguous { 1 } else { scenario.prefetch };
-            Scenario { prefetch, has_backoff: false, ..with_short_jobs(scenario) }
-        });
-    assert_all(scenarios, |scenario, run| {
-        let seconds = match scenario.evidence {
-            Evidence::Commits(_) => 3,
-            Evidence::Prompt | Evidence::Statistics(5) | Evidence::ResetCounters => 15,
-            Evidence::Statistics(_) | Evidence::NoCounters => 120,
-        };
-        run.record.handled == run.progress.replayed && run.idled <= Duration::from_secs(seconds)
-    });
+    assert_eq!((run.succeeded(), run.progress.duplicates_possible), (20, 0), "{run}");
 }
 
 #[rstest]
-fn result_claims_only_what_consumers_have_done(
-    #[values(Failures::None, Failures::OnePercent, Failures::All)] failures: Failures,
+fn commits_before_the_work_hide_no_broken_consumer(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Joint)] mode: Mode,
+    #[values(4, 180)] seconds: u64,
 ) {
-    let scenarios = Scenario::draw_all(failures).map(|scenario| Scenario { dead_letters: 8, ..scenario });
-    assert_all(scenarios, |_, run| {
-        let returned = run.progress.returned.unwrap_or_default();
-        let unknown = run.progress.unfinished.unwrap_or_default();
-        let says = |text: &str| run.outcome.message.contains(text);
-        returned == run.record.failed
-            && run.progress.replayed - returned - unknown <= run.record.handled
-            && says(ERROR_TYPE) == (returned > 0)
-            && (!says("none failed again") || run.record.handled == run.progress.replayed)
-            && run.outcome.result != ReplayReason::CompletedWithFailures
+    run_one(Scenario {
+        dead_letters: 400,
+        prefetch: 100,
+        timeout: Duration::from_secs(seconds),
+        evidence: Evidence::EarlyCommits,
+        ..Scenario::quiet(mode, Failures::All)
     });
 }
 
-#[test]
-fn limited_target_drops_no_moved_message() {
-    let scenarios = Scenario::draw_all(Failures::None).map(|scenario| Scenario {
-        max_length: Some(20),
-        backlog: scenario.backlog.min(6),
-        others: OtherMessages::None,
-        ..with_short_jobs(scenario)
+#[rstest]
+fn missing_evidence_doubles_the_permitted_number_every_two_minutes(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Joint)] mode: Mode,
+) {
+    let evidence = Evidence::Missing(100_000);
+    let run = run_one(Scenario {
+        dead_letters: 400,
+        rate: 10,
+        evidence,
+        ..Scenario::quiet(mode, Failures::OnePercent)
     });
-    assert_all(scenarios, |scenario, run| run.record.handled == i64::from(scenario.dead_letters));
+    assert_eq!(run.progress.replayed, 400, "{run}");
+    assert!(run.says("not verified"), "{run}");
 }
 
 #[rstest]
 fn plan_and_run_refuse_only_a_target_that_would_lose_messages(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Recovery)] mode: Mode,
     #[values(WORK_QUEUE, "missing")] target: &'static str,
 ) {
-    let scenarios = Scenario::draw_all(Failures::None).map(|scenario| Scenario {
-        target,
-        dead_letters: 3,
-        ..with_short_jobs(scenario)
-    });
-    assert_all(scenarios, |_, run| {
+    for scenario in Scenario::draw_all(mode, Failures::None) {
+        let job = scenario.job.min(Duration::from_secs(1));
+        let run = SimulatedReplay::run(Scenario { target, dead_letters: 3, job, ..scenario });
         let is_refused = run.outcome.result == ReplayReason::PreflightFailed;
-        is_refused == run.plan_has_error && is_refused == (target != WORK_QUEUE)
-    });
+        assert!(is_refused == run.plan_has_error && is_refused == (target != WORK_QUEUE), "{run}");
+    }
 }

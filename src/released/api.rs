@@ -1,3 +1,18 @@
-//! The resources as public types.
+//! The resources `RetryPipeline` and `DlqReplay`, group `redrive.dev`, version `v1alpha1`.
+//!
+//! The two resources and their larger parts are frozen copies: they have the fields of the released versions, and drop
+//! newer fields when they are deserialized. Their schema is always the current one.
 
+mod frozen;
+mod methods;
+mod replay_run;
+mod types;
+
+pub(super) use self::frozen::Frozen;
+#[doc(hidden)]
+pub use self::replay_run::ReplayRun;
+pub use self::types::{
+    DlqReplay, DlqReplaySpec, DlqReplayStatus, Recovery, RecoveryStatus, ReplayPlan, ReplayPolicy,
+    ReplayProgress, ReplaySummary, RetryPipeline, RetryPipelineSpec, RetryPipelineStatus, Selection,
+};
 pub use crate::resources::*;

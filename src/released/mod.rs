@@ -5,7 +5,7 @@
 pub(crate) mod aliases;
 pub mod api;
 pub mod broker;
+pub(crate) mod cli;
 mod renamed;
 pub mod replay;
-pub(crate) mod replay_run;
 pub mod topology;

@@ -35,11 +35,7 @@ pub use operation::ReplayOperation;
 pub use pace::*;
 pub use retry_pipeline::*;
 pub(crate) use schema::union_rule;
-pub(crate) use selection::MAX_SELECTED_FINGERPRINTS;
-pub use selection::Selection;
-
-#[doc(hidden)]
-pub use crate::released::replay_run::ReplayRun;
+pub(crate) use selection::{MAX_SELECTED_FINGERPRINTS, Selection};
 
 /// The API group of all resources.
 pub const GROUP: &str = "redrive.dev";

@@ -18,7 +18,7 @@ pub(crate) const MAX_SELECTED_FINGERPRINTS: usize = 10_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = rules::select()), transform = schema::keep_nulls)]
-pub struct Selection {
+pub(crate) struct Selection {
     /// The id of the message's cause or variant, as `redrive inspect` shows it: any of these, at most 64.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(

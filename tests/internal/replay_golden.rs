@@ -26,8 +26,8 @@ use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, Reade
 use serde_json::{Value, json};
 
 use super::plans::plan_of;
+use crate::api::{DlqReplay, ReplayPlan};
 use crate::cli::replay_plan_text;
-use crate::resources::{DlqReplay, ReplayPlan};
 
 const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
 

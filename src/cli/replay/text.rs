@@ -132,7 +132,7 @@ pub(super) fn nothing_done(operation: ReplayOperation, words: BrokerWords) -> St
 
 /// The plan of a replay, as `redrive replay` and `redrive approve` print it.
 #[must_use]
-pub(in crate::cli) fn plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+pub(crate) fn plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
     plan_with_causes(replay, plan, &[], capabilities)
 }
 
@@ -509,8 +509,3 @@ pub(in crate::cli) fn number(count: i64) -> String {
 
 #[cfg(test)]
 mod tests;
-
-/// The plan of a replay on RabbitMQ, as the command prints it.
-pub fn replay_plan_text(replay: &DlqReplay, made: &ReplayPlan) -> String {
-    plan(replay, made, Capabilities::RABBITMQ)
-}

@@ -27,7 +27,7 @@ const TIME_TO_LIVE: Duration = Duration::from_secs(24 * 3_600);
 impl RetryPipelineSpec {
     /// The replay of the recovery rule, if there is a rule, for the pipeline with this name.
     #[must_use]
-    pub fn automatic_replay(&self, name: &str, others_succeed: bool) -> Option<DlqReplaySpec> {
+    pub(crate) fn automatic_replay(&self, name: &str, others_succeed: bool) -> Option<DlqReplaySpec> {
         self.replay_of_rule(name, ReplayRecovery { others_succeed, ..ReplayRecovery::default() }, None, None)
     }
 
@@ -189,7 +189,7 @@ impl DlqReplay {
 
     /// Whether the pipeline's current rule would create this replay. Users may only suspend or cancel it.
     #[must_use]
-    pub fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {
+    pub(crate) fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {
         let own = DlqReplaySpec { requested_by: None, suspend: false, cancel: false, ..self.spec.clone() };
         // An outdated CRD drops the field of the status.
         let announced = pipeline.recovery_status().and_then(|status| status.rate_limit);

@@ -19,13 +19,13 @@ impl ReplayProgress {
 
     /// Messages that the replay has taken out of its queue.
     #[must_use]
-    pub fn moved(&self) -> i64 {
+    pub(crate) fn moved(&self) -> i64 {
         self.replayed.saturating_add(self.quarantined)
     }
 
     /// Messages that have left the queue in any way.
     #[must_use]
-    pub fn gone(&self) -> i64 {
+    pub(crate) fn gone(&self) -> i64 {
         self.moved() + self.disappeared.unwrap_or_default() + self.uncounted.unwrap_or_default()
     }
 }
@@ -55,7 +55,7 @@ impl DlqReplay {
 
     /// The maximum number of messages to move: the lowest of `select.limit`, the approval and the admission.
     #[must_use]
-    pub fn message_limit(&self) -> Option<i64> {
+    pub(crate) fn message_limit(&self) -> Option<i64> {
         let own = self.spec.select.as_ref().and_then(|select| select.limit);
         let admitted = self.status.as_ref().and_then(|status| status.admission.as_ref()?.max_messages);
         let approved = self.spec.approval.as_ref().map(|approval| approval.max_messages);
@@ -64,19 +64,19 @@ impl DlqReplay {
 
     /// How many messages match, as its plan has counted them.
     #[must_use]
-    pub fn planned_matches(&self) -> Option<i64> {
+    pub(crate) fn planned_matches(&self) -> Option<i64> {
         Some(self.status.as_ref()?.plan.as_ref()?.matching)
     }
 
     /// The message of the plan's finding with this name.
     #[must_use]
-    pub fn finding(&self, check: &str) -> Option<&str> {
+    pub(crate) fn finding(&self, check: &str) -> Option<&str> {
         self.plan()?.finding(check)
     }
 
     /// How many messages of the queue its plan did not select.
     #[must_use]
-    pub fn unselected(&self) -> i64 {
+    pub(crate) fn unselected(&self) -> i64 {
         self.plan().map_or(0, ReplayPlan::unselected)
     }
 
@@ -120,7 +120,7 @@ impl DlqReplay {
     /// Selected messages that are still in the queue if the replay ends with this result; `None` if it never began to
     /// read, or if their groups may hide some.
     #[must_use]
-    pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
+    pub(crate) fn stayed(&self, result: ReplayReason) -> Option<i64> {
         let progress = self.status.as_ref()?.progress.as_ref()?;
         let in_queue = progress.fence.as_ref()?.count;
         if let Some(exact) = self.plan().and_then(|plan| plan.exact.as_ref()) {

@@ -68,7 +68,7 @@ use super::{Duration, Guard, Pace, ReplayOperation, TargetKind, Time, is_false, 
     extend("x-kubernetes-validations" = rules::dlq_replay()),
     transform = schema::spec
 )]
-pub struct DlqReplaySpec {
+pub(crate) struct DlqReplaySpec {
     /// The pipeline whose dead letters move, in this namespace.
     pub pipeline_ref: PipelineRef,
 
@@ -232,13 +232,13 @@ impl DlqReplay {
     }
 
     /// The condition `Succeeded`.
-    pub fn succeeded(&self) -> Option<&Condition> {
+    pub(crate) fn succeeded(&self) -> Option<&Condition> {
         let conditions = &self.status.as_ref()?.conditions;
         conditions.iter().find(|condition| condition.type_ == ReplayCondition::Succeeded.as_str())
     }
 
     /// The phase with its cause, such as `Paused: 12 of the last 50 messages failed again`.
-    pub fn describe_phase(&self) -> String {
+    pub(crate) fn describe_phase(&self) -> String {
         match self.succeeded() {
             Some(one) if one.message.is_empty() => one.reason.clone(),
             // Further lines show the position of an error in an expression.
@@ -248,7 +248,7 @@ impl DlqReplay {
     }
 
     /// Whether the pipeline's recovery rule has created it.
-    pub fn is_automatic(&self) -> bool {
+    pub(crate) fn is_automatic(&self) -> bool {
         self.spec.recovery.is_some()
     }
 
@@ -261,29 +261,29 @@ impl DlqReplay {
     }
 
     /// Why the replay may move messages, once it has started.
-    pub fn admission(&self) -> Option<&Admission> {
+    pub(crate) fn admission(&self) -> Option<&Admission> {
         self.status.as_ref()?.admission.as_ref()
     }
 
     /// How the replay has ended, if it has.
-    pub fn summary(&self) -> Option<&ReplaySummary> {
+    pub(crate) fn summary(&self) -> Option<&ReplaySummary> {
         self.status.as_ref()?.summary.as_ref()
     }
 
     /// The reason of the condition `Succeeded`.
-    pub fn phase(&self) -> Option<ReplayReason> {
+    pub(crate) fn phase(&self) -> Option<ReplayReason> {
         ReplayReason::from_word(&self.succeeded()?.reason)
     }
 }
 
 impl DlqReplaySpec {
     /// The queue to read from.
-    pub fn from(&self) -> ReplayFrom {
+    pub(crate) fn from(&self) -> ReplayFrom {
         self.from.clone().unwrap_or(ReplayFrom::DeadLetter {})
     }
 
     /// The hash of `spec.from` for the pipeline's records; `None` for the dead-letter queue.
-    pub fn queue_hash(&self) -> Option<String> {
+    pub(crate) fn queue_hash(&self) -> Option<String> {
         use sha2::{Digest, Sha256};
         let from = self.from.as_ref().filter(|from| !matches!(from, ReplayFrom::DeadLetter {}))?;
         let digest = Sha256::digest(serde_json::to_vec(from).ok()?);
@@ -291,7 +291,7 @@ impl DlqReplaySpec {
     }
 
     /// Where messages move to, with or without an edit. Never [`ReplayTo::Edited`].
-    pub fn to(&self) -> ReplayTo {
+    pub(crate) fn to(&self) -> ReplayTo {
         match &self.to {
             Some(ReplayTo::Edited(edit)) => edit.target(),
             to => to.clone().unwrap_or(ReplayTo::WorkQueue {}),

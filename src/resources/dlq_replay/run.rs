@@ -235,7 +235,7 @@ impl DlqReplaySpec {
 
     /// The immutable fields of this spec, in canonical form: everything except suspend, cancel, pace, guard and
     /// approval.
-    pub fn immutable(&self) -> String {
+    pub(crate) fn immutable(&self) -> String {
         let immutable =
             Self { suspend: false, cancel: false, pace: None, guard: None, approval: None, ..self.clone() };
         // Earlier versions don't know the account, and have to compute the same hashes after a rollback.
@@ -304,13 +304,13 @@ impl DlqReplaySpec {
 
     /// How long the replay may take from its first message.
     #[must_use]
-    pub fn time_limit(&self) -> std::time::Duration {
+    pub(crate) fn time_limit(&self) -> std::time::Duration {
         self.deadline.unwrap_or(DEFAULT_DEADLINE).to_std()
     }
 
     /// How many messages the replay reads at most.
     #[must_use]
-    pub fn scan_limit(&self) -> i64 {
+    pub(crate) fn scan_limit(&self) -> i64 {
         self.select.as_ref().and_then(|select| select.scan_limit).unwrap_or(DEFAULT_SCAN)
     }
 

@@ -12,7 +12,7 @@ use super::stayed::StayedMessages;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = schema::status)]
-pub struct DlqReplayStatus {
+pub(crate) struct DlqReplayStatus {
     /// The generation of the spec that this status describes. A new resource has -1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
@@ -107,7 +107,7 @@ pub enum AdmittedBy {
 /// What a replay would do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ReplayPlan {
+pub(crate) struct ReplayPlan {
     /// The hash that an approval names. It covers the planned messages, the immutable spec, pace, guard, routes
     /// and findings.
     #[schemars(length(max = 64))]
@@ -347,7 +347,7 @@ pub struct Fence {
 /// The progress of a replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ReplayProgress {
+pub(crate) struct ReplayProgress {
     /// Running, Paused or Canary. After the end, the last of these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<ProgressState>,
@@ -517,7 +517,7 @@ pub struct ProgressOutcome {
 /// How a replay ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ReplaySummary {
+pub(crate) struct ReplaySummary {
     /// The reason of the condition Succeeded.
     #[schemars(with = "String", length(max = 64))]
     pub result: ReplayReason,

@@ -85,7 +85,7 @@ use super::{is_false, rules, schema};
     transform = sqs_rules::add_rules,
     transform = nats_rules::add_rules
 )]
-pub struct RetryPipelineSpec {
+pub(crate) struct RetryPipelineSpec {
     /// The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<Owner>,
@@ -176,7 +176,7 @@ impl RetryPipeline {
 
     /// Whether the current spec is Ready, and the pipeline is neither suspended nor being deleted.
     #[must_use]
-    pub fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         let mut conditions = self.status.iter().flat_map(|status| &status.conditions);
         let ready = conditions.find(|condition| condition.type_ == PipelineCondition::Ready.as_str());
         ready.is_some_and(|ready| {
@@ -193,13 +193,13 @@ impl RetryPipeline {
 
     /// The state of recovery.
     #[must_use]
-    pub fn recovery_status(&self) -> Option<&RecoveryStatus> {
+    pub(crate) fn recovery_status(&self) -> Option<&RecoveryStatus> {
         self.status.as_ref()?.recovery.as_ref()
     }
 
     /// Whether the circuit breaker requires rejected messages to skip the retry queues.
     #[must_use]
-    pub fn should_pause_retries(&self) -> bool {
+    pub(crate) fn should_pause_retries(&self) -> bool {
         let state = self.recovery_status().and_then(|status| Some(status.circuit_breaker.as_ref()?.state));
         self.metadata.deletion_timestamp.is_none()
             && match self.spec.breaker_mode() {
@@ -211,13 +211,13 @@ impl RetryPipeline {
 
     /// Whether the status reports that rejected messages skip the retry queues.
     #[must_use]
-    pub fn has_paused_retries(&self) -> bool {
+    pub(crate) fn has_paused_retries(&self) -> bool {
         self.status.as_ref().is_some_and(|status| status.retries_paused)
     }
 
     /// The queues of dead letters that the status lists, including those that were removed from the spec.
     #[must_use]
-    pub fn dead_letter_queues(&self) -> Vec<&str> {
+    pub(crate) fn dead_letter_queues(&self) -> Vec<&str> {
         let queues = self.status.iter().flat_map(|status| &status.queues);
         let holding = queues.filter(|queue| !matches!(queue.role, QueueRole::Source | QueueRole::Retry));
         holding.map(|queue| queue.name.as_str()).collect()
@@ -233,7 +233,7 @@ impl RetryPipelineSpec {
 
     /// The connection that replays and inspections use.
     #[must_use]
-    pub fn broker_for_replays(&self) -> Broker {
+    pub(crate) fn broker_for_replays(&self) -> Broker {
         let own = self.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
         match (own, &self.broker) {
             (None, broker) => broker.clone(),
@@ -250,27 +250,27 @@ impl RetryPipelineSpec {
 
     /// The mode of the circuit breaker, if there is one.
     #[must_use]
-    pub fn breaker_mode(&self) -> Option<BreakerMode> {
+    pub(crate) fn breaker_mode(&self) -> Option<BreakerMode> {
         Some(self.recovery.as_ref()?.circuit_breaker.as_ref()?.mode.unwrap_or_default())
     }
 
     /// The virtual host that the pipeline lives in. Empty on a broker without virtual hosts.
-    pub fn vhost(&self) -> &str {
+    pub(crate) fn vhost(&self) -> &str {
         if self.broker.capabilities().has_vhosts { self.vhost.as_deref().unwrap_or("/") } else { "" }
     }
 
     /// What Redrive does if others change the pipeline's objects.
-    pub fn drift_policy(&self) -> DriftPolicy {
+    pub(crate) fn drift_policy(&self) -> DriftPolicy {
         self.drift_policy.unwrap_or_default()
     }
 
     /// What happens on the broker when the resource is deleted.
-    pub fn deletion_policy(&self) -> DeletionPolicy {
+    pub(crate) fn deletion_policy(&self) -> DeletionPolicy {
         self.deletion_policy.unwrap_or_default()
     }
 
     /// How failed messages are retried.
-    pub fn mode(&self) -> RetryMode {
+    pub(crate) fn mode(&self) -> RetryMode {
         let retry = self.retry.as_ref();
         let default = if self.declares_routing() { RetryMode::Broker } else { RetryMode::None };
         retry.and_then(|retry| retry.mode).unwrap_or(default)
@@ -282,12 +282,12 @@ impl RetryPipelineSpec {
     }
 
     /// Whether the application declares the dead-letter queue and the route to it.
-    pub fn has_external_dlq(&self) -> bool {
+    pub(crate) fn has_external_dlq(&self) -> bool {
         self.dead_letter.as_ref().is_some_and(|dlq| dlq.ownership == Some(DeadLetterOwnership::External))
     }
 
     /// The name of the dead-letter queue, with its placeholder filled in.
-    pub fn dead_letter_name(&self) -> String {
+    pub(crate) fn dead_letter_name(&self) -> String {
         self.dead_letter_template().replace("{queue}", &self.source.queue.name)
     }
 

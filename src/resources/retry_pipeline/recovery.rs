@@ -13,7 +13,7 @@ const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];
 /// Replays that the operator creates by itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Recovery {
+pub(crate) struct Recovery {
     /// The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. Each
     /// message can be repeated early once, when an outage or an overload ends. Recovery gives up on a
     /// message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.
@@ -51,7 +51,7 @@ pub struct Recovery {
 impl Recovery {
     /// The delays, with their default.
     #[must_use]
-    pub fn delays(&self) -> Vec<Duration> {
+    pub(crate) fn delays(&self) -> Vec<Duration> {
         let default = || DEFAULT_DELAYS.map(|minutes| Duration::from_secs(minutes * 60)).to_vec();
         self.delays.clone().unwrap_or_else(default)
     }
@@ -62,7 +62,7 @@ impl Recovery {
 
     /// The first delay.
     #[must_use]
-    pub fn first_delay(&self) -> Duration {
+    pub(crate) fn first_delay(&self) -> Duration {
         self.delays().first().copied().unwrap_or_default()
     }
 }
@@ -105,7 +105,7 @@ pub enum BreakerMode {
 /// The state of recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct RecoveryStatus {
+pub(crate) struct RecoveryStatus {
     /// Idle: there are no messages to replay. Waiting: for the next test, until messages are due, or for a user.
     /// Replaying. Blocked: see the reason.
     pub state: RecoveryState,

@@ -39,7 +39,7 @@ fn trace_url(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", remote = "Self")]
 #[schemars(rename = "ReplayPolicy")]
-pub struct ReplayPolicy {
+pub(crate) struct ReplayPolicy {
     /// OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking
     /// lot for the originals of edits. On Kafka and SQS it allows edits only with originalsQueue, and on NATS never.
     /// Another user must approve each edit and discard. Fields that you set override it. Default: none.
@@ -150,7 +150,7 @@ impl ReplayPolicy {
 
     /// The policy with its defaults filled in.
     #[must_use]
-    pub fn resolved(&self) -> EffectiveReplayPolicy {
+    pub(crate) fn resolved(&self) -> EffectiveReplayPolicy {
         let default_budget = self.require_approval.then_some(DEFAULT_BUDGET);
         EffectiveReplayPolicy {
             require_approval: self.require_approval,

@@ -39,7 +39,7 @@ impl RetryPipeline {
 
 impl RetryPipelineSpec {
     /// Converts the spec to the topology's model, without validating it.
-    pub fn to_topology(&self) -> topology::PipelineSpec {
+    pub(crate) fn to_topology(&self) -> topology::PipelineSpec {
         let no_retry = Retry::default();
         let retry = self.retry.as_ref().unwrap_or(&no_retry);
         let naming = retry.naming.clone().unwrap_or_default();
@@ -69,7 +69,7 @@ impl RetryPipelineSpec {
     }
 
     /// Whether a deletion of the resource has work on the broker.
-    pub fn cleans_up(&self) -> bool {
+    pub(crate) fn cleans_up(&self) -> bool {
         self.deletion_policy() != DeletionPolicy::Retain
     }
 }

@@ -26,7 +26,7 @@ impl DlqReplaySpec {
     ///
     /// # Errors
     /// All problems of the pace, each with what to write instead.
-    pub fn to_pace(&self, policy: &ReplayPolicy) -> Result<replay::RunPace, Vec<Problem>> {
+    pub(crate) fn to_pace(&self, policy: &ReplayPolicy) -> Result<replay::RunPace, Vec<Problem>> {
         self.validate_pace(policy, SettingNames::Fields)
     }
 
@@ -64,7 +64,7 @@ impl DlqReplaySpec {
     ///
     /// # Errors
     /// All problems of the guard, each with what to write instead.
-    pub fn to_guard(&self) -> Result<replay::RunGuard, Vec<Problem>> {
+    pub(crate) fn to_guard(&self) -> Result<replay::RunGuard, Vec<Problem>> {
         self.validate_guard(SettingNames::Fields)
     }
 

@@ -9,7 +9,9 @@ use redrive_replay::settings as replay;
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::validate::Problem;
 
-use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
+use super::frozen::Frozen;
+use super::types::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec};
+use crate::resources::RunName;
 
 /// A run as its resource describes it.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,7 +87,7 @@ impl DlqReplaySpec {
         listed: &[&str],
         policy: &ReplayPolicy,
     ) -> Result<ReplayRun, Vec<Problem>> {
-        self.to_pipeline_settings(name, pipeline, listed, policy).map(to_released)
+        self.to_current().to_pipeline_settings(name, pipeline, listed, &policy.to_current()).map(to_released)
     }
 }
 
@@ -96,6 +98,6 @@ impl RetryPipelineSpec {
     /// All problems of the rule, each with its field in the pipeline.
     #[deprecated = "ReplayRun lacks the accepted losses and the reader's options"]
     pub fn recovery_run(&self, pipeline: &Pipeline) -> Result<Option<ReplayRun>, Vec<Problem>> {
-        Ok(self.recovery_settings(pipeline)?.map(to_released))
+        Ok(self.to_current().recovery_settings(pipeline)?.map(to_released))
     }
 }

@@ -42,7 +42,7 @@ pub(crate) enum CollectionNoteLevel {
 impl CollectionNote {
     pub(crate) fn of_finding(finding: &PreflightFinding) -> Self {
         let level = match finding.severity {
-            _ if finding.check.ends_with("Unknown") => CollectionNoteLevel::Unknown,
+            _ if finding.is_inconclusive() => CollectionNoteLevel::Unknown,
             PreflightSeverity::Info => CollectionNoteLevel::Info,
             PreflightSeverity::Warning | PreflightSeverity::Error => CollectionNoteLevel::Warning,
         };

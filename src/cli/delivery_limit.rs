@@ -1,8 +1,9 @@
 //! Offers to lift the delivery limit that keeps `redrive inspect` or `redrive export` from reading a queue.
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::Policy;
 use redrive_topology::queue_settings::{LiftingUserPolicy, SHOVEL_REMEDY};
-use redrive_topology::read_safety::{DELIVERY_LIMIT_CHECK, DeliveryLimit, read_refusals};
+use redrive_topology::read_safety::{DeliveryLimit, read_refusals};
 
 use super::confirm::{ConfirmError, confirm, require_terminal};
 use super::escape::clean;
@@ -44,8 +45,7 @@ pub(super) async fn offer_to_lift(
         // Only a read shows whether a high limit is nearly used up.
         facts.delivery_count = i64::MAX;
     }
-    let is_only_obstacle =
-        matches!(&read_refusals(&facts, queue.reader)[..], [only] if only.check == DELIVERY_LIMIT_CHECK);
+    let is_only_obstacle = matches!(&read_refusals(&facts, queue.reader)[..], [only] if only.check == FindingCode::OriginDeliveryLimit);
     let Some(limit) = facts.delivery_limit.filter(|_| is_only_obstacle) else { return Ok(()) };
     let Some(policy) = &limit.lifting_policy else { return Ok(()) };
     let [name, policy_name] = [&queue.name, &policy.name].map(|name| clean(name));

@@ -146,10 +146,10 @@ pub mod plan {
     }
 
     pub mod preflight {
-        pub use redrive_replay::plan::preflight::{
-            OTHER_QUEUES_CHECK, PreflightFinding, PreflightSeverity, RequestedRun, SCAN_LIMIT_CHECK,
+        pub use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
+        pub use redrive_replay::released::preflight::{
+            OTHER_QUEUES_CHECK, SCAN_LIMIT_CHECK, danger_of_reading, findings,
         };
-        pub use redrive_replay::released::preflight::{danger_of_reading, findings};
     }
 
     pub mod sketch {

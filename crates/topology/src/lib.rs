@@ -15,6 +15,7 @@ pub mod drift;
 pub mod effective;
 mod expand;
 pub mod external;
+pub mod finding_code;
 pub mod generations;
 pub mod import;
 pub mod mismatch;

@@ -20,6 +20,7 @@ use redrive_replay::settings::RunFence;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::unroutable::CurrentRoute;
 
@@ -101,7 +102,7 @@ impl AssignedMessages {
     pub(super) fn fanout_finding(&self) -> Option<Finding> {
         (!self.other_receivers.is_empty()).then(|| Finding {
             severity: Severity::Warning,
-            check: "TargetFanout".to_owned(),
+            check: FindingCode::TargetFanout.to_string(),
             message: format!(
                 "the exchange also routes selected messages to {}",
                 list_names(&self.other_receivers)
@@ -117,7 +118,7 @@ impl AssignedMessages {
             queue = words.queue,
             messages = words.messages
         );
-        Some(Finding { severity: Severity::Warning, check: "QueueAssumed".to_owned(), message })
+        Some(Finding { severity: Severity::Warning, check: FindingCode::QueueAssumed.to_string(), message })
     }
 
     /// Names the queues in which the messages have failed, unless all have failed in `target`.
@@ -136,7 +137,7 @@ impl AssignedMessages {
             messages = words.messages
         );
         let severity = if queues.len() > 1 { Severity::Warning } else { Severity::Info };
-        Some(Finding { severity, check: "WorkQueues".to_owned(), message })
+        Some(Finding { severity, check: FindingCode::WorkQueues.to_string(), message })
     }
 }
 
@@ -258,7 +259,7 @@ impl TargetAssignment {
     pub(super) fn selection_findings(&self, words: BrokerWords) -> Vec<Finding> {
         let to_finding = |SelectionWarning { check, message }| Finding {
             severity: Severity::Warning,
-            check: check.to_owned(),
+            check: check.to_string(),
             message,
         };
         self.selection.warnings(words).into_iter().map(to_finding).collect()

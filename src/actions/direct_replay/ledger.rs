@@ -1,6 +1,6 @@
 //! What a user must know before a replay or a discard on a broker with a ledger.
 
-use redrive_replay::plan::preflight::UNKNOWN_CHECKS;
+use redrive_replay::plan::preflight::UNKNOWN_FINDINGS;
 
 use super::DirectReplay;
 use crate::brokers::interface::{Broker, BrokerError};
@@ -30,6 +30,8 @@ pub(crate) async fn needs_start_time(
 impl DirectReplay {
     /// Whether the broker has not shown a fact on which the safety of the replay depends.
     pub(crate) fn has_unknown_facts(&self) -> bool {
-        self.parts.iter().any(|part| UNKNOWN_CHECKS.iter().any(|check| part.replay.finding(check).is_some()))
+        self.parts
+            .iter()
+            .any(|part| UNKNOWN_FINDINGS.iter().any(|check| part.replay.finding(*check).is_some()))
     }
 }

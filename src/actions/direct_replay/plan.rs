@@ -8,12 +8,13 @@ use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::plan::messages::MAX_LOCAL_PLAN;
-use redrive_replay::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding};
+use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::{CompiledSelection, Criteria};
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::settings::{ReplayTarget, RunFence};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
 use tokio_util::sync::CancellationToken;
@@ -31,14 +32,11 @@ use crate::brokers::interface::{
 };
 use crate::replay_worker::clock;
 use crate::replay_worker::plan::{
-    CountedSelection, INCOMPLETE_READ_CHECK, NewPlan, build_counter, complete_plan, make_plan, plan_time,
-    seek_selection,
+    CountedSelection, NewPlan, build_counter, complete_plan, make_plan, plan_time, seek_selection,
 };
 use crate::resources::{
     DlqReplay, DlqReplaySpec, DlqReplayStatus, Finding, InvalidRun, ReplayPlan, ReplayTo, RunName,
 };
-
-const TARGET_MISSING_CHECK: &str = "TargetMissing";
 
 impl DirectReplay {
     /// Plans the replay. `spec.to` must be the work queue, the origin, a queue or a discard. Only a plan with an
@@ -172,7 +170,7 @@ impl PartPlanner {
             }
         }
         // A part that waits for a consumer would delay the parts after it.
-        parts.sort_by_key(|part| part.plan.shown.finding(NO_CONSUMER_CHECK).is_some());
+        parts.sort_by_key(|part| part.plan.shown.finding(FindingCode::TargetNoConsumers).is_some());
         match parts.first_mut().and_then(|part| part.replay.status.as_mut()?.plan.as_mut()) {
             Some(plan) => plan.findings.extend(of_selection),
             None => unplanned.of_selection.extend(of_selection.into_iter().map(|finding| finding.message)),
@@ -195,7 +193,7 @@ impl PartPlanner {
     fn has_deleted_work_queue(&self, part: &DirectReplayPart) -> bool {
         self.broker.kind.has_functions()
             && self.spec.to() == (ReplayTo::WorkQueue {})
-            && part.replay.finding(TARGET_MISSING_CHECK).is_some()
+            && part.replay.finding(FindingCode::TargetMissing).is_some()
     }
 
     /// The findings that the counter of a part can't make, because it does not know the other queues.
@@ -323,9 +321,10 @@ impl PartPlanner {
         let plan = self.check_part(open, &run, lacks_exchange, counted, stop).await?;
         let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
         // The warnings about unplanned messages cover all parts.
-        shown.findings.retain(|finding| finding.check != INCOMPLETE_READ_CHECK);
+        shown.findings.retain(|finding| finding.check != FindingCode::ReadIncomplete);
         shown.findings.extend(work_queues.into_iter().chain(writers));
-        for finding in shown.findings.iter_mut().filter(|finding| finding.check == TARGET_MISSING_CHECK) {
+        for finding in shown.findings.iter_mut().filter(|finding| finding.check == FindingCode::TargetMissing)
+        {
             finding.message += &suggest_nearest(target, self.surroundings.other_queues.iter().cloned());
         }
         replay.status = Some(DlqReplayStatus { plan: Some(shown), ..DlqReplayStatus::default() });
@@ -362,5 +361,5 @@ fn unverified_target_finding(target: &str, count: u64) -> Option<PreflightFindin
         "some messages name {target:?} in their own body or attributes ({count} in all). Anyone who may send to this \
          queue can forge that: check that you expect this target"
     );
-    (count > 0).then(|| PreflightFinding::warning("TargetFromMessage", message))
+    (count > 0).then(|| PreflightFinding::warning(FindingCode::TargetFromMessage, message))
 }

@@ -8,6 +8,7 @@ use redrive_replay::kafka::topic::{
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::NamedSetting;
+use redrive_topology::finding_code::FindingCode;
 
 use super::cluster_view::ClusterView;
 use super::target_watch::{KafkaTargetReader, TopicWatch};
@@ -27,7 +28,9 @@ impl KafkaPlanCheck {
         let mut check = Self::new(ready, unreadable);
         if !check.facts.is_refused {
             let ledger = cluster.dead_letter_topic(&settings.from).ledger_status().await?;
-            check.general.extend(ledger.refusal().map(|why| PreflightFinding::error("LedgerUnusable", why)));
+            check.general.extend(
+                ledger.refusal().map(|why| PreflightFinding::error(FindingCode::LedgerUnusable, why)),
+            );
         }
         let name = check_target_name(settings, "Kafka", "a topic");
         check.general.extend(name.or_else(|| check_ledger_target(cluster, settings)));
@@ -61,5 +64,5 @@ fn check_ledger_target(cluster: &ClusterView, settings: &RunSettings) -> Option<
     let topic = settings.target.only_queue(&[]).filter(|topic| cluster.is_ledger(topic))?;
     let to = settings.names.full_name(NamedSetting::TO);
     let message = format!("Redrive keeps its own records in {topic:?}: correct {to}");
-    Some(PreflightFinding::error("TargetInternal", message))
+    Some(PreflightFinding::error(FindingCode::TargetInternal, message))
 }

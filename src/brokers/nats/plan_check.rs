@@ -5,6 +5,7 @@ use redrive_replay::nats::target::ConsumerRequest;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::NamedSetting;
+use redrive_topology::finding_code::FindingCode;
 
 use super::claim;
 use super::client::NatsClient;
@@ -26,7 +27,7 @@ impl NatsPlanCheck {
         let Some(info) = origin.find().await? else {
             let message =
                 format!("the dead-letter queue {:?} does not exist: apply its pipeline", settings.from);
-            return Ok(Self::new(ready, Some(PreflightFinding::error("OriginMissing", message))));
+            return Ok(Self::new(ready, Some(PreflightFinding::error(FindingCode::OriginMissing, message))));
         };
         let mut check = Self::new(ready, None);
         if origin.consumer.is_none() {
@@ -45,7 +46,7 @@ impl NatsPlanCheck {
                     "the target must be a consumer of another stream: write queue:STREAM/CONSUMER in {to}"
                 ),
             };
-            check.general.push(PreflightFinding::error("TargetUnsupported", message));
+            check.general.push(PreflightFinding::error(FindingCode::TargetUnsupported, message));
             return Ok(check);
         };
         let reader = NatsTargetReader::new(&origin, name, settings.asked.allow_fanout);
@@ -69,7 +70,7 @@ fn check_application_stream(info: &StreamInfo, consumers: &[ConsumerInfo]) -> Op
         let message = format!(
             "the stream {name:?} has the setting {setting}, so no message can leave it: replay from a stream that sources it"
         );
-        return Some(PreflightFinding::error("OriginUnsupported", message));
+        return Some(PreflightFinding::error(FindingCode::OriginUnsupported, message));
     }
     let limit =
         info.config.other.get("max_consumers").and_then(|limit| limit.as_u64()).filter(|limit| *limit > 0);
@@ -84,10 +85,10 @@ fn check_application_stream(info: &StreamInfo, consumers: &[ConsumerInfo]) -> Op
         let message = format!(
             "the stream {name:?} allows no further consumer, which a replay needs as its lock: {remedy}"
         );
-        return Some(PreflightFinding::error("OriginUnsupported", message));
+        return Some(PreflightFinding::error(FindingCode::OriginUnsupported, message));
     }
     let message = format!(
         "the stream {name:?} has consumers, which lose the messages that leave it: check that it has only dead letters"
     );
-    (!consumers.is_empty()).then(|| PreflightFinding::warning("OriginConsumers", message))
+    (!consumers.is_empty()).then(|| PreflightFinding::warning(FindingCode::OriginConsumers, message))
 }

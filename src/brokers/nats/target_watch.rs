@@ -14,6 +14,7 @@ use redrive_replay::nats::target::{
     find_settled_sequence, list_other_receivers,
 };
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use tokio::time::Instant;
 
 use super::client::NatsClient;
@@ -245,10 +246,10 @@ impl TargetReader for NatsTargetReader {
             }
             ConsumerLookup::Missing => {
                 let cause = format!("of the stream {:?} does not exist", self.name.stream());
-                vec![builder.refuse("TargetMissing", &cause, "create it")]
+                vec![builder.refuse(FindingCode::TargetMissing, &cause, "create it")]
             }
             ConsumerLookup::Forbidden(why) => {
-                vec![builder.refuse("TargetForbidden", "can't be checked", why)]
+                vec![builder.refuse(FindingCode::TargetForbidden, "can't be checked", why)]
             }
         }
     }

@@ -5,10 +5,11 @@ use std::time::Duration;
 use futures::future::{BoxFuture, ready};
 use redrive_replay::exits::OutgoingMessages;
 use redrive_replay::plan::counts::SelectionCounts;
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, TARGET_SUBJECT_CHECK};
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::NamedSetting;
+use redrive_topology::finding_code::FindingCode;
 
 use super::watch::{PolledWatch, TargetReader};
 use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
@@ -47,7 +48,7 @@ impl<R: TargetReader> PolledCheck<R> {
 
     pub(in crate::brokers) fn to_transfer_facts(&self, settings: &RunSettings) -> TransferFacts {
         let findings = self.list_findings(&OutgoingMessages::default());
-        let subject = findings.into_iter().find(|finding| finding.check == TARGET_SUBJECT_CHECK);
+        let subject = findings.into_iter().find(|finding| finding.check == FindingCode::TargetSubject);
         TransferFacts {
             subject_finding: subject.map(|finding| finding.message),
             refusal: self.refusal(),
@@ -104,12 +105,12 @@ pub(in crate::brokers) fn check_target_name(
     match &settings.target {
         ReplayTarget::Queue(queue) if *queue == settings.from => {
             let message = format!("the target is {queue:?}, from which the replay reads: correct {to}");
-            Some(PreflightFinding::error("TargetIsOrigin", message))
+            Some(PreflightFinding::error(FindingCode::TargetIsOrigin, message))
         }
         ReplayTarget::Queue(_) | ReplayTarget::Discard => None,
         ReplayTarget::Exchange { .. } | ReplayTarget::Origin { .. } => {
             let message = format!("{product} has no exchanges: name {targets} in {to}");
-            Some(PreflightFinding::error("TargetMissing", message))
+            Some(PreflightFinding::error(FindingCode::TargetMissing, message))
         }
     }
 }

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
-use redrive_replay::exits::planned::ROUTE_CHANGED_CHECK;
 use redrive_replay::exits::{
     ExitEffect, ExitQuery, OutgoingMessages, PaceRule, RunDepth, TargetExit, TargetExits, TargetPermit,
     UnverifiedExits,
 };
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::exit_findings::exit_findings;
-use redrive_replay::plan::preflight::{FANOUT_CHECK, PreflightFinding};
+use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use tokio::time::Instant;
 
 use crate::brokers::interface::{BrokerError, ExitWatch, QueueRoom};
@@ -151,7 +151,9 @@ impl<R: TargetReader> PolledWatch<R> {
                 match exit.effect {
                     ExitEffect::Keeps | ExitEffect::NeedsPace(PaceRule::Room { .. }) => {}
                     // A further receiver or another DLQ pauses the run, but loses no message.
-                    ExitEffect::Drops if ![FANOUT_CHECK, ROUTE_CHANGED_CHECK].contains(&exit.check) => {
+                    ExitEffect::Drops
+                        if ![FindingCode::TargetFanout, FindingCode::RouteChanged].contains(&exit.check) =>
+                    {
                         state.unverified.dropped = Some(exit.cause.clone());
                     }
                     _ => state.unverified.add(exit.cause.clone()),

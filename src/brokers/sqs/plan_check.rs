@@ -8,6 +8,7 @@ use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::NamedSetting;
 use redrive_replay::sqs::format::is_fifo;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_topology::finding_code::FindingCode;
 
 use super::client::SqsClient;
 use super::reader::read_refusal;
@@ -43,7 +44,7 @@ impl SqsPlanCheck {
             if target.queue().is_some() && !settings.compatibility.only_stores {
                 let message =
                     format!("the consumers of {name:?} can't be counted: check that one is running");
-                self.general.push(PreflightFinding::info("ConsumersUncounted", message));
+                self.general.push(PreflightFinding::info(FindingCode::ConsumersUncounted, message));
             }
             let name = name.clone();
             let query = watch.query.clone();
@@ -68,28 +69,29 @@ fn check_size(name: &str, target: &TargetLookup, largest: usize) -> Option<Prefl
     let message = format!(
         "some messages are too large for {name:?}, and stay: raise its MaximumMessageSize from {limit} to {largest}"
     );
-    (largest > limit).then(|| PreflightFinding::warning("MessagesTooLarge", message))
+    (largest > limit).then(|| PreflightFinding::warning(FindingCode::MessagesTooLarge, message))
 }
 
 fn check_origin(name: &str, queue: Option<&QueueSettings>) -> Option<PreflightFinding> {
     let Some(queue) = queue else {
         let message = format!("the queue {name:?} does not exist: check its name, account and region");
-        return Some(PreflightFinding::error("OriginMissing", message));
+        return Some(PreflightFinding::error(FindingCode::OriginMissing, message));
     };
     if let Some(why) = read_refusal(queue) {
-        return Some(PreflightFinding::error("OriginUnsafe", why));
+        return Some(PreflightFinding::error(FindingCode::OriginUnsafe, why));
     }
     let retention = describe_time(queue.retention.filter(|retention| *retention < MIN_RETENTION)?);
     let message = format!(
         "{name:?} deletes messages after {retention}, also those that fail again: raise its MessageRetentionPeriod"
     );
-    Some(PreflightFinding::warning("OriginExpires", message))
+    Some(PreflightFinding::warning(FindingCode::OriginExpires, message))
 }
 
 fn check_order(target: &str, settings: &RunSettings) -> Option<PreflightFinding> {
     let message =
         format!("{target:?} is not a FIFO queue, so the messages of a group can be handled in any order");
-    (is_fifo(&settings.from) && !is_fifo(target)).then(|| PreflightFinding::warning("OrderLost", message))
+    (is_fifo(&settings.from) && !is_fifo(target))
+        .then(|| PreflightFinding::warning(FindingCode::OrderLost, message))
 }
 
 fn check_depth(name: &str, target: &TargetLookup, settings: &RunSettings) -> Option<PreflightFinding> {
@@ -97,9 +99,9 @@ fn check_depth(name: &str, target: &TargetLookup, settings: &RunSettings) -> Opt
     let setting = settings.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH);
     let Some(counts) = target.queue().and_then(|queue| queue.counts) else {
         let message = format!("{name:?} reports no depth: remove {setting}, and limit the rate instead");
-        return Some(PreflightFinding::error("TargetDepth", message));
+        return Some(PreflightFinding::error(FindingCode::TargetDepth, message));
     };
     let message =
         format!("the depth of {name:?} is above {setting} ({limit}): the replay waits until it is lower");
-    (counts.visible > limit).then(|| PreflightFinding::warning("TargetDepth", message))
+    (counts.visible > limit).then(|| PreflightFinding::warning(FindingCode::TargetDepth, message))
 }

@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-use redrive_replay::exits::planned::{
-    DROPPED_CHECK, ELSEWHERE_CHECK, NO_REDRIVE_POLICY_CHECK, ROUTE_CHANGED_CHECK,
-};
 use redrive_replay::exits::remedy::{RESTORE_ROUTE, test_first};
 use redrive_replay::exits::{
     ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, OutgoingMessages, TargetExit, TargetUse,
 };
-use redrive_replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
 use redrive_replay::sqs::format::{GROUP_HEADER, function_name, is_fifo};
+use redrive_topology::finding_code::FindingCode;
 
 use crate::brokers::interface::Capabilities;
 
@@ -103,22 +100,22 @@ pub(super) fn list_target_exits(
             return exits.into_iter().flatten().collect();
         }
         TargetLookup::Function => builder.warn(
-            "FailuresUnknown",
+            FindingCode::FailuresUnknown,
             "keeps an event that fails again only if it has a failure destination or a dead-letter queue",
             "",
         ),
         TargetLookup::Missing => builder.refuse(
-            "TargetMissing",
+            FindingCode::TargetMissing,
             "does not exist, or is hidden from this user",
             "create it, or name another target",
         ),
         TargetLookup::Forbidden if function_name(name).is_some() => builder.refuse(
-            "TargetForbidden",
+            FindingCode::TargetForbidden,
             "takes no events from this user",
             "allow lambda:InvokeFunction on it",
         ),
         TargetLookup::Forbidden => builder.refuse(
-            "TargetForbidden",
+            FindingCode::TargetForbidden,
             "can't be checked by this user",
             "allow sqs:GetQueueUrl, sqs:GetQueueAttributes and sqs:SendMessage on it",
         ),
@@ -138,12 +135,16 @@ fn check_type(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<Target
     };
     let names_group = builder.query.set_headers.iter().any(|name| name == GROUP_HEADER);
     (lacks_groups(queue, builder.query) && !names_group)
-        .then(|| builder.refuse("TargetIsFifo", cause, &remedy))
+        .then(|| builder.refuse(FindingCode::TargetIsFifo, cause, &remedy))
 }
 
 fn check_retention(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<TargetExit> {
     let Some(retention) = queue.retention else {
-        return Some(builder.warn(SETTINGS_UNKNOWN_CHECK, "does not report how long it keeps messages", ""));
+        return Some(builder.warn(
+            FindingCode::TargetSettingsUnknown,
+            "does not report how long it keeps messages",
+            "",
+        ));
     };
     let failure_time = queue.failure_time().filter(|_| builder.query.target_use == TargetUse::Consumption);
     builder.check_retention(retention, failure_time, "MessageRetentionPeriod")
@@ -164,15 +165,19 @@ fn check_failures(
             let cause = format!("moves a message that fails again to {other:?}");
             Some(match &builder.query.planned {
                 Some(planned) if planned.expects_returns(&queue.name) => builder.refuse(
-                    ROUTE_CHANGED_CHECK,
+                    FindingCode::RouteChanged,
                     &format!("{cause}, unlike in the plan"),
                     RESTORE_ROUTE,
                 ),
-                _ => builder.warn(ELSEWHERE_CHECK, &cause, &test_first),
+                _ => builder.warn(FindingCode::FailuresElsewhere, &cause, &test_first),
             })
         }
         Some(_) if queue.failure_time().is_some() => None,
-        _ => Some(builder.warn("FailuresUnknown", "has a RedrivePolicy in an unknown format", &test_first)),
+        _ => Some(builder.warn(
+            FindingCode::FailuresUnknown,
+            "has a RedrivePolicy in an unknown format",
+            &test_first,
+        )),
     }
 }
 
@@ -181,11 +186,13 @@ fn missing_policy_exit(builder: &ExitBuilder<'_>, queue: &str, messages: &Outgoi
     let is_planned = builder.query.planned.as_ref().is_some_and(|planned| planned.expects_route(queue));
     if is_planned || messages.were_dead_lettered_by(queue) {
         let cause = format!("no longer has a RedrivePolicy, {harm}");
-        return builder
-            .unless_accepted(builder.refuse(DROPPED_CHECK, &cause, "restore that policy"), ExitKind::Expiry);
+        return builder.unless_accepted(
+            builder.refuse(FindingCode::FailuresDropped, &cause, "restore that policy"),
+            ExitKind::Expiry,
+        );
     }
     let repair = "give it one, unless its consumer stores failures itself";
-    builder.warn(NO_REDRIVE_POLICY_CHECK, &format!("has no RedrivePolicy, {harm}"), repair)
+    builder.warn(FindingCode::NoDeadLetterQueue, &format!("has no RedrivePolicy, {harm}"), repair)
 }
 
 #[cfg(test)]
@@ -231,7 +238,7 @@ mod tests {
     ) {
         let exits = list_target_exits("orders", &target, &query(), &OutgoingMessages::default());
         assert_eq!(
-            Vec::from_iter(exits.into_iter().map(|exit| (exit.check, exit.effect))),
+            Vec::from_iter(exits.into_iter().map(|exit| (exit.check.as_str(), exit.effect))),
             Vec::from_iter(exit)
         );
         assert_eq!(target.failure_time(&query()), failure_seconds.map(Duration::from_secs));
@@ -240,8 +247,8 @@ mod tests {
     #[rstest]
     #[case::removed(None, None, Drops)]
     #[case::redirected(None, Some("other"), Drops)]
-    #[case::never_set(Some(NO_REDRIVE_POLICY_CHECK), None, Unverified)]
-    #[case::always_elsewhere(Some(ELSEWHERE_CHECK), Some("other"), Unverified)]
+    #[case::never_set(Some("NoDeadLetterQueue"), None, Unverified)]
+    #[case::always_elsewhere(Some("FailuresElsewhere"), Some("other"), Unverified)]
     fn redrive_policy_that_differs_from_the_plan_holds_the_run(
         #[case] finding: Option<&str>,
         #[case] dlq: Option<&str>,

@@ -37,7 +37,7 @@ impl CheckedPart {
 
     pub(super) fn of_finding(part: &str, finding: &PreflightFinding) -> Self {
         let state = match finding.severity {
-            _ if finding.check.ends_with("Unknown") => PartState::NotChecked,
+            _ if finding.is_inconclusive() => PartState::NotChecked,
             PreflightSeverity::Info => PartState::Note,
             PreflightSeverity::Warning | PreflightSeverity::Error => PartState::Problem,
         };

@@ -5,8 +5,8 @@ use std::pin::pin;
 use kube::ResourceExt;
 use kube::api::DeleteParams;
 use redrive_replay::cause::row::CauseRow;
-use redrive_replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 use redrive_replay::words::capitalized;
+use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use super::edit::print_examples;
@@ -100,7 +100,7 @@ async fn review(
     (*replay, ending) = unless(&mut *interrupted, screen.watch(cluster, replay, Until::Planned)).await?;
     drop(screen);
     let operation = replay.spec.operation();
-    if ending == Ending::Good && replay.finding(NO_SUCH_CAUSE_CHECK).is_some() {
+    if ending == Ending::Good && replay.finding(FindingCode::NoSuchCause).is_some() {
         return Ok(Some(refused(
             "--cause selects no message: `redrive inspect` shows the causes in the queue",
         )));

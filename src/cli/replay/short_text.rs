@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use redrive_replay::cause::row::CauseRow;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use super::text::{self, clean, number, row};
 use crate::actions::cause_rows::planned_rows;
@@ -15,9 +16,8 @@ use crate::resources::{DlqReplay, Finding, ReplayFrom, ReplayPlan, ReplaySummary
 const MAX_CAUSES: usize = 3;
 
 /// Findings that need no decision.
-const ROUTINE_CHECKS: [&str; 3] = ["ConsumerTimeout", "NoErrorTypes", "TargetGroup"];
-/// The times of the causes show the same.
-const STILL_FAILING_CHECK: &str = "StillFailing";
+const ROUTINE_FINDINGS: [FindingCode; 3] =
+    [FindingCode::ConsumerTimeout, FindingCode::NoErrorTypes, FindingCode::TargetGroup];
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum TextLength {
@@ -63,9 +63,10 @@ impl ReplayText {
         }
         let shows_times =
             self.length == TextLength::Brief && rows.iter().all(|row| row.period.last_seen.is_some());
-        let is_relevant = |finding: &&Finding| match finding.check.as_str() {
-            STILL_FAILING_CHECK => !shows_times || rows.len() > MAX_CAUSES,
-            check => !ROUTINE_CHECKS.contains(&check),
+        let is_relevant = |finding: &&Finding| match FindingCode::from_name(&finding.check) {
+            // The times of the causes show the same.
+            Some(FindingCode::StillFailing) => !shows_times || rows.len() > MAX_CAUSES,
+            code => code.is_none_or(|code| !ROUTINE_FINDINGS.contains(&code)),
         };
         let findings = Vec::from_iter(plan.findings.iter().filter(is_relevant).cloned());
         if !findings.is_empty() {

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use redrive_replay::edit::EditRecord;
 use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 
 use super::parts::{ago, command, counted, date, facts, figure, number, plain_text, seconds, split_words};
@@ -258,7 +259,7 @@ pub(super) fn plan(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
             ]))
             @for finding in &plan.findings {
                 @let tone = match finding.severity { Severity::Error => "bad", Severity::Warning => "warn", Severity::Info => "plain" };
-                p class={ "notice " (tone) } { b { (label(&finding.check, words)) ": " } (finding.message) }
+                p class={ "notice " (tone) } { b { (finding_label(&finding.check, words)) ": " } (finding.message) }
             }
         } @else if replay.summary().is_some() { p.muted { "The " (replay.spec.operation().noun()) " has ended without a plan." } }
         @else { p.muted { "The operator reads the " (words.queue) " and checks the target." } } }
@@ -306,9 +307,22 @@ pub(super) async fn records(
     })
 }
 
-/// The name of a field or of a finding, in words.
+/// The name of a finding, in words.
+fn finding_label(name: &str, words: BrokerWords) -> String {
+    let BrokerWords { queue, queues, work_queues, message, .. } = words;
+    match FindingCode::from_name(name) {
+        Some(FindingCode::NoSuchMessage) => format!("No such {message}"),
+        Some(FindingCode::OtherQueues) => format!("Other {queues}"),
+        Some(FindingCode::UnknownQueue) => format!("Unknown {queue}"),
+        Some(FindingCode::QueueAssumed) => format!("{} assumed", capitalized(queue)),
+        Some(FindingCode::WorkQueues) => capitalized(work_queues),
+        _ => split_words(name),
+    }
+}
+
+/// The name of a field, in words.
 fn label(name: &str, words: BrokerWords) -> String {
-    let BrokerWords { queue, queues, work_queue, work_queues, message, messages, key, .. } = words;
+    let BrokerWords { queue, queues, work_queue, message, messages, key, .. } = words;
     match name {
         "queue" => queue.to_owned(),
         "workQueue" => work_queue.to_owned(),
@@ -316,11 +330,6 @@ fn label(name: &str, words: BrokerWords) -> String {
         "messageIds" => format!("{message} ids"),
         "messagesPerSecond" => format!("{messages} per second"),
         "firstDeathQueues" => format!("first death {queues}"),
-        "NoSuchMessage" => format!("No such {message}"),
-        "OtherQueues" => format!("Other {queues}"),
-        "UnknownQueue" => format!("Unknown {queue}"),
-        "QueueAssumed" => format!("{} assumed", capitalized(queue)),
-        "WorkQueues" => capitalized(work_queues),
         _ => split_words(name),
     }
 }

@@ -2,15 +2,12 @@
 //! messages that may move without approval in 24 hours.
 
 use kube::ResourceExt;
-use redrive_replay::plan::preflight::{
-    GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK,
-};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::counted;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
-use super::finished_replays::MAY_HAVE_RUN;
 use super::history;
 use crate::resources::conditions::{ReplayCondition, ReplayReason};
 use crate::resources::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
@@ -71,12 +68,14 @@ impl Allowance {
 
 /// A finding that a user must judge, even if the pipeline requires no approval.
 fn doubtful_finding<'a>(replay: &'a DlqReplay, pipeline: &RetryPipeline) -> Option<&'a str> {
-    let unknown_partition =
-        replay.finding(PARTITION_UNKNOWN_CHECK).filter(|_| !pipeline.spec.uses_replay_topic(&replay.spec));
-    let unknown_groups = replay.finding(GROUPS_UNKNOWN_CHECK).filter(|_| !replay.spec.allow_fanout);
+    let unknown_partition = replay
+        .finding(FindingCode::PartitionUnknown)
+        .filter(|_| !pipeline.spec.uses_replay_topic(&replay.spec));
+    let unknown_groups =
+        replay.finding(FindingCode::TargetGroupsUnknown).filter(|_| !replay.spec.allow_fanout);
     replay
-        .finding(MAY_HAVE_RUN)
-        .or(replay.finding(SETTINGS_UNKNOWN_CHECK))
+        .finding(FindingCode::MayHaveRun)
+        .or(replay.finding(FindingCode::TargetSettingsUnknown))
         .or(unknown_groups)
         .or(unknown_partition)
 }
@@ -140,7 +139,7 @@ pub(super) fn explain_unverifiable(replay: &DlqReplay, pipeline: &RetryPipeline,
         || replay.spec.approval.is_some()
         || replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref());
     match doubtful_finding(replay, pipeline).filter(|_| !always_needs_policies) {
-        Some(finding) if budget(pipeline).is_none() && replay.finding(MAY_HAVE_RUN).is_some() => {
+        Some(finding) if budget(pipeline).is_none() && replay.finding(FindingCode::MayHaveRun).is_some() => {
             format!("{finding}, which the operator can't verify")
         }
         Some(finding) => format!("{finding}; {why}"),

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::PostParams;
 use kube::{Api, ResourceExt};
+use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -26,9 +27,6 @@ const MAX_HASHES: usize = 20_000;
 
 /// Immediate attempts to write a record, before the usual backoff.
 const ATTEMPTS: usize = 10;
-
-/// The finding for a replay that may have run without a record in this cluster.
-pub(super) const MAY_HAVE_RUN: &str = "MayHaveRun";
 
 /// The time after a pipeline within which a GitOps tool is expected to apply its old replays.
 const APPLIED_TOGETHER: SignedDuration = SignedDuration::from_mins(5);
@@ -101,7 +99,7 @@ impl FinishedReplays {
         let until = self.unknown_takeover(pipeline)?.checked_add(APPLIED_TOGETHER).unwrap_or(Timestamp::MAX);
         (replay.creation_timestamp()?.0 <= until).then(|| Finding {
             severity: Severity::Warning,
-            check: MAY_HAVE_RUN.to_owned(),
+            check: FindingCode::MayHaveRun.to_string(),
             message: format!(
                 "this replay may have run for the previous owner of the {}. If it has not, create it again after \
                  {until}, five minutes after the pipeline took them over. This replay needs an approval"

@@ -3,14 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::words::BrokerWords;
-use redrive_topology::routes::notes::RETRY_QUEUE_CHECK;
+use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use super::planning::PlanFailure;
-use super::stored_plans::WITHHELD_CHECK;
 use super::{decoded, line, recovery_inputs, resolve};
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
@@ -133,7 +131,8 @@ fn require_recorded_ledger(plan: &ReplayPlan, pipeline: &RetryPipeline) -> Resul
 
 /// Recovery can't ask a user.
 fn refuse_unknown_partitions(findings: &mut [Finding]) {
-    if let Some(finding) = findings.iter_mut().find(|finding| finding.check == PARTITION_UNKNOWN_CHECK) {
+    if let Some(finding) = findings.iter_mut().find(|finding| finding.check == FindingCode::PartitionUnknown)
+    {
         finding.severity = Severity::Error;
         finding.message =
             cut(&format!("recovery needs a replayTopic, because {}", finding.message), MAX_FINDING);
@@ -154,7 +153,7 @@ fn withheld_finding(is_exact: bool, words: BrokerWords) -> Finding {
         }
     };
     let severity = if is_exact { Severity::Info } else { Severity::Error };
-    Finding { severity, check: WITHHELD_CHECK.to_owned(), message: message.to_owned() }
+    Finding { severity, check: FindingCode::MessagesWithheld.to_string(), message: message.to_owned() }
 }
 
 /// A finding if the audit stream accepts no records. It is not part of the plan's hash, because it can be transient.
@@ -168,7 +167,7 @@ async fn check_audit(context: &Context, words: BrokerWords) -> Option<Finding> {
          Required) or move without a durable record",
         words.messages
     );
-    let check = ReplayReason::AuditStreamUnavailable.to_string();
+    let check = FindingCode::AuditStreamUnavailable.to_string();
     Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) })
 }
 
@@ -178,7 +177,8 @@ fn check_key(pipeline: &RetryPipeline) -> Option<Finding> {
     let message = format!(
         "replayPolicy.auditHeaders lists {pointer}, but audit records get a key from the body only with replayPolicy.allowBody"
     );
-    let finding = Finding { severity: Severity::Warning, check: "KeyOmitted".to_owned(), message };
+    let finding =
+        Finding { severity: Severity::Warning, check: FindingCode::KeyOmitted.to_string(), message };
     pipeline.spec.audited_key().is_none().then_some(finding)
 }
 
@@ -192,13 +192,13 @@ fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
     let message = format!(
         "replayPolicy.auditHeaders lists {header}, but plans and audit records contain no error texts: read them with redrive inspect"
     );
-    Some(Finding { severity: Severity::Info, check: "ErrorTextOmitted".to_owned(), message })
+    Some(Finding { severity: Severity::Info, check: FindingCode::ErrorTextOmitted.to_string(), message })
 }
 
 /// A pipeline that names a retry queue as its DLQ must not delete the messages that wait there.
 fn refuse_discard_of_retries(findings: &mut [Finding], target: &ReplayTarget) {
     if *target == ReplayTarget::Discard
-        && let Some(finding) = findings.iter_mut().find(|finding| finding.check == RETRY_QUEUE_CHECK)
+        && let Some(finding) = findings.iter_mut().find(|finding| finding.check == FindingCode::RetryQueue)
     {
         let remedy =
             "Correct deadLetter.name. To delete retries then, use redrive replay --broker --discard-retries";
@@ -218,7 +218,7 @@ mod tests {
     #[case(ReplayTarget::Discard, Severity::Error)]
     #[case(ReplayTarget::Queue("orders".to_owned()), Severity::Warning)]
     fn retry_queue_forbids_only_a_discard(#[case] target: ReplayTarget, #[case] severity: Severity) {
-        let check = RETRY_QUEUE_CHECK.to_owned();
+        let check = FindingCode::RetryQueue.to_string();
         let mut findings = [Finding { severity: Severity::Warning, check, message: String::new() }];
         refuse_discard_of_retries(&mut findings, &target);
         assert_eq!(findings[0].severity, severity);

@@ -11,6 +11,7 @@ use kube::{Api, Client, ResourceExt};
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use super::uid;
 use crate::controller::api_server::{WriteError, written};
@@ -22,10 +23,6 @@ const KEY: &str = "fingerprints";
 /// The number of fingerprints in memory (16 MB) from which a plan that can't be stored is refused.
 const MAX_IN_MEMORY: u64 = 2_000_000;
 
-/// The finding of a plan that leaves messages to other replays, and therefore has to stay exact.
-pub(super) const WITHHELD_CHECK: &str = "MessagesWithheld";
-
-const NOT_STORED_CHECK: &str = "PlanNotStored";
 const NOT_STORED: &str = "the operator can't create the ConfigMap for the plan's fingerprints: check its role, and the quota of its namespace";
 
 pub(super) struct StoredPlans {
@@ -64,7 +61,7 @@ impl StoredPlans {
             replay.spec.select.as_ref().is_some_and(|select| !select.fingerprints.is_empty());
         if names_messages
             || plan.moves_groups()
-            || plan.finding(WITHHELD_CHECK).is_some()
+            || plan.finding(FindingCode::MessagesWithheld).is_some()
             || replay.spec.operation() == ReplayOperation::Discard
         {
             let mut in_memory = self.lock();
@@ -76,7 +73,7 @@ impl StoredPlans {
                     (Severity::Error, "can't be kept")
                 };
             let message = format!("this plan {effect}, because {NOT_STORED}");
-            plan.findings.push(Finding { severity, check: NOT_STORED_CHECK.to_owned(), message });
+            plan.findings.push(Finding { severity, check: FindingCode::PlanNotStored.to_string(), message });
         } else {
             plan.use_cut_off(NOT_STORED, words);
         }
@@ -89,7 +86,7 @@ impl StoredPlans {
             return Ok(None);
         }
         let known = self.lock().get(&uid(replay)).cloned();
-        if known.is_some() || replay.finding(NOT_STORED_CHECK).is_some() {
+        if known.is_some() || replay.finding(FindingCode::PlanNotStored).is_some() {
             return Ok(known);
         }
         let stored =

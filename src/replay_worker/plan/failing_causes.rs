@@ -7,6 +7,7 @@ use redrive_replay::cause::CauseSummary;
 use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use crate::resources::{CauseCount, Finding, ReplayOperation, Severity, timestamp};
 
@@ -41,7 +42,7 @@ pub(super) fn check_failing_causes(
     let last_failure = timestamp(times.map(|(_, last)| last).max()?)?;
     (count > 0).then(|| Finding {
         severity: Severity::Warning,
-        check: "StillFailing".to_owned(),
+        check: FindingCode::StillFailing.to_string(),
         message: format!(
             "failed as recently as {last_failure}: {}. {} of the selected {messages} may fail again, unless the cause \
              is fixed",

@@ -1,6 +1,5 @@
 //! The findings that the hash of a plan leaves out, and that no broker words itself.
 
-use redrive_replay::exits::ORIGINALS_CHECK;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::preflight::PreflightFinding;
@@ -8,14 +7,10 @@ use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::KeptReason;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use crate::resources::conditions::cut;
 use crate::resources::{Finding, MAX_FINDING, ReplayPlan, Severity};
-
-/// The finding for messages that the plan's read has missed.
-pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";
-
-const ORIGINALS_KEPT_CHECK: &str = "OriginalsKept";
 
 /// A finding for missed messages. The scan limit and other consumers have their own findings.
 pub(super) fn check_coverage(
@@ -33,7 +28,7 @@ pub(super) fn check_coverage(
     .join("; ");
     (!message.is_empty()).then(|| Finding {
         severity: Severity::Warning,
-        check: INCOMPLETE_READ_CHECK.to_owned(),
+        check: FindingCode::ReadIncomplete.to_string(),
         message,
     })
 }
@@ -42,7 +37,7 @@ pub(super) fn check_coverage(
 pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64, words: BrokerWords) -> Option<Finding> {
     (run.is_adaptive && in_queue > run.limits.scan).then(|| Finding {
         severity: Severity::Error,
-        check: "ReturnsUnseen".to_owned(),
+        check: FindingCode::ReturnsUnseen.to_string(),
         message: format!(
             "an adaptive replay must read the whole {queue} to see the {messages} that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
         , messages = words.messages, queue = words.queue),
@@ -55,7 +50,7 @@ pub(super) fn add_route_findings(findings: &mut Vec<Finding>, counter: &Selectio
         let severity = if note.is_warning { Severity::Warning } else { Severity::Info };
         let position = findings.iter().position(|other| [severity, Severity::Info].contains(&other.severity));
         let finding =
-            Finding { severity, check: note.check.to_owned(), message: cut(&note.message, MAX_FINDING) };
+            Finding { severity, check: note.check.to_string(), message: cut(&note.message, MAX_FINDING) };
         findings.insert(position.unwrap_or(findings.len()), finding);
     }
 }
@@ -63,7 +58,7 @@ pub(super) fn add_route_findings(findings: &mut Vec<Finding>, counter: &Selectio
 pub(super) fn routing_key_finding(problem: &str) -> Finding {
     Finding {
         severity: Severity::Warning,
-        check: "RoutingKeyReplaced".to_owned(),
+        check: FindingCode::RoutingKeyReplaced.to_string(),
         message: cut(problem, MAX_FINDING),
     }
 }
@@ -77,9 +72,9 @@ pub(in crate::replay_worker) fn check_originals(
     words: BrokerWords,
 ) -> Option<Finding> {
     let queue = run.originals_queue()?;
-    let finding = |severity, check: &str, message: String| Finding {
+    let finding = |severity, check: FindingCode, message: String| Finding {
         severity,
-        check: check.to_owned(),
+        check: check.to_string(),
         message: cut(&message, MAX_FINDING),
     };
     let is_target = routes
@@ -88,15 +83,15 @@ pub(in crate::replay_worker) fn check_originals(
     Some(match problem.or(is_target.as_deref()) {
         Some(why) => finding(
             Severity::Error,
-            ORIGINALS_CHECK,
+            FindingCode::OriginalsQueue,
             format!("the {} for the originals, {queue:?}, {why}", words.queue),
         ),
         None if run.edits_messages() => finding(
             Severity::Info,
-            "Edit",
+            FindingCode::Edit,
             format!("the {} are edited, and {queue:?} keeps their originals", words.messages),
         ),
-        None => finding(Severity::Info, ORIGINALS_KEPT_CHECK, describe_kept_originals(queue, words)),
+        None => finding(Severity::Info, FindingCode::OriginalsKept, describe_kept_originals(queue, words)),
     })
 }
 
@@ -110,7 +105,7 @@ pub(in crate::replay_worker) fn check_planned_originals(
     shown: &ReplayPlan,
     words: BrokerWords,
 ) -> Option<String> {
-    let planned = shown.finding(ORIGINALS_KEPT_CHECK)?;
+    let planned = shown.finding(FindingCode::OriginalsKept)?;
     // Released versions have stored the common words on every broker.
     let is_planned_queue = run.originals_queue().is_some_and(|queue| {
         [words, BrokerWords::COMMON].iter().any(|words| describe_kept_originals(queue, *words) == planned)
@@ -143,7 +138,7 @@ pub(super) fn check_assumed_origin(
         broker.words.queues, broker.words.queue, broker.words.messages
     );
     (is_shared && counts.assumed_own > 0 && !selects_own)
-        .then(|| PreflightFinding::error("QueueAssumed", message))
+        .then(|| PreflightFinding::error(FindingCode::QueueAssumed, message))
 }
 
 pub(super) fn estimated_depth_finding(words: BrokerWords) -> Finding {
@@ -151,5 +146,5 @@ pub(super) fn estimated_depth_finding(words: BrokerWords) -> Finding {
         "only the named {} were read, so the count of the {} is an upper bound",
         words.messages, words.queue
     );
-    Finding { severity: Severity::Info, check: "DepthEstimated".to_owned(), message }
+    Finding { severity: Severity::Info, check: FindingCode::DepthEstimated.to_string(), message }
 }

@@ -15,9 +15,7 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::duration::guard_waits;
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, PlannedMessages};
-use redrive_replay::plan::preflight::{
-    COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, PreflightFinding, with_message_findings,
-};
+use redrive_replay::plan::preflight::{PlannedRead, PreflightFinding, with_message_findings};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::plan::{self, PlannedReplay};
 use redrive_replay::selection::classifier::ReplayClassifier;
@@ -26,10 +24,10 @@ use redrive_replay::selection::message_groups::GroupScope;
 use redrive_replay::selection::{CompiledSelection, ExpressionError};
 use redrive_replay::settings::{ReplayTarget, RunFence};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use self::failing_causes::check_failing_causes;
-pub(crate) use self::findings::INCOMPLETE_READ_CHECK;
 use self::findings::{
     add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_originals,
     routing_key_finding,
@@ -173,10 +171,12 @@ pub(crate) async fn complete_plan(
         ..PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts).into()
     };
     // Recovery does not wait for a consumer.
-    shown.findings.retain(|finding| run.criteria.recovery.is_none() || finding.check != NO_CONSUMER_CHECK);
+    shown
+        .findings
+        .retain(|finding| run.criteria.recovery.is_none() || finding.check != FindingCode::TargetNoConsumers);
     // A discard writes no ids. The hash includes the finding, so that approvals stay valid across an upgrade.
     if is_discard {
-        shown.findings.retain(|finding| finding.check != COLLIDING_IDS_CHECK);
+        shown.findings.retain(|finding| finding.check != FindingCode::CollidingIds);
         shown.colliding_ids = 0;
     }
     if let Some(counted) = &counted {

@@ -1,10 +1,11 @@
 //! How a run ended, as the status reports it.
 
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
+use redrive_replay::plan::preflight::STAYING_FINDINGS;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::store::RequestedEnd;
@@ -35,7 +36,7 @@ pub(in crate::replay_worker) fn with_unreviewed_warning(
     ended: ProgressOutcome,
     plan: &WorkerPlan,
 ) -> ProgressOutcome {
-    let warning = plan.run.criteria.recovery.as_ref().and(plan.shown.finding(COLLIDING_IDS_CHECK));
+    let warning = plan.run.criteria.recovery.as_ref().and(plan.shown.finding(FindingCode::CollidingIds));
     warning.into_iter().fold(ended, with)
 }
 
@@ -176,7 +177,7 @@ fn at_end_of_groups(ended: &ReplayOutcome, plan: &WorkerPlan, progress: &ReplayP
 }
 
 fn with_staying(reached: ProgressOutcome, plan: &WorkerPlan) -> ProgressOutcome {
-    STAYING_CHECKS.into_iter().filter_map(|check| plan.shown.finding(check)).fold(reached, with)
+    STAYING_FINDINGS.into_iter().filter_map(|check| plan.shown.finding(check)).fold(reached, with)
 }
 
 /// The results of the planned messages, with one clause for each result.

@@ -1,7 +1,7 @@
 //! From the end of a transfer to the outcome of its runs.
 
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::plan::preflight::SCAN_LIMIT_CHECK;
+use redrive_topology::finding_code::FindingCode;
 
 use super::{WorkResult, Worker};
 use crate::brokers::interface::Capabilities;
@@ -27,7 +27,7 @@ impl WorkerGroup<'_> {
         // Messages that arrived after an exact plan don't concern it.
         if ended == ReplayOutcome::ScanLimitReached
             && plan.messages.is_some()
-            && plan.shown.finding(SCAN_LIMIT_CHECK).is_none()
+            && plan.shown.finding(FindingCode::ScanLimit).is_none()
         {
             ended = ReplayOutcome::Completed;
         }

@@ -1,8 +1,9 @@
 //! Decides whether a run may start or continue. Hours may have passed since its plan. Pure.
 
-use redrive_replay::exits::{ExitKind, ORIGINALS_CHECK};
-use redrive_replay::plan::preflight::{PreflightSeverity, TARGET_SUBJECT_CHECK};
+use redrive_replay::exits::ExitKind;
+use redrive_replay::plan::preflight::PreflightSeverity;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use super::leased::refuse_leased_run;
 use crate::brokers::interface::Transfer;
@@ -17,7 +18,7 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
     let facts = transfer.facts();
     let dropping_exit = || {
         let exits = transfer.exits()?.current();
-        Some(exits.dropping().filter(|exit| exit.check != ORIGINALS_CHECK)?.refusal())
+        Some(exits.dropping().filter(|exit| exit.check != FindingCode::OriginalsQueue)?.refusal())
     };
     facts
         .refusal
@@ -67,7 +68,7 @@ pub(super) fn refuse_other_framework(plan: &WorkerPlan) -> Option<String> {
 pub(super) fn refuse_other_subject(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
     let current = transfer.facts().subject_finding.as_deref()?;
     let why = "the pipeline's replaySubject has changed since the plan was made: make a new replay";
-    (plan.shown.finding(TARGET_SUBJECT_CHECK) != Some(current)).then(|| why.to_owned())
+    (plan.shown.finding(FindingCode::TargetSubject) != Some(current)).then(|| why.to_owned())
 }
 
 fn compare_routes(current: &[String], planned: &[String], words: BrokerWords) -> Option<String> {

@@ -1,5 +1,7 @@
 //! Numbers of messages that follow from a replay's specification and status.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::{
     DlqReplay, ProgressState, ReplayPlan, ReplayProgress, ReplaySummary, StayReason, StayedMessages,
 };
@@ -32,8 +34,8 @@ impl ReplayProgress {
 
 impl ReplayPlan {
     /// The message of the finding with this name.
-    pub(crate) fn finding(&self, check: &str) -> Option<&str> {
-        self.findings.iter().find(|finding| finding.check == check).map(|finding| finding.message.as_str())
+    pub(crate) fn finding(&self, code: FindingCode) -> Option<&str> {
+        self.findings.iter().find(|finding| finding.check == code).map(|finding| finding.message.as_str())
     }
 
     /// Messages of the queue that are not selected.
@@ -70,8 +72,8 @@ impl DlqReplay {
 
     /// The message of the plan's finding with this name.
     #[must_use]
-    pub(crate) fn finding(&self, check: &str) -> Option<&str> {
-        self.plan()?.finding(check)
+    pub(crate) fn finding(&self, code: FindingCode) -> Option<&str> {
+        self.plan()?.finding(code)
     }
 
     /// How many messages of the queue its plan did not select.

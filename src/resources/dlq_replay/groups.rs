@@ -1,15 +1,12 @@
 //! The plan for the groups of a FIFO queue. It has a cut-off, and a stored list of its groups.
 
-use redrive_replay::plan::groups::UNSEEN_CHECK;
 use redrive_replay::plan::hash;
 use redrive_replay::plan::messages::PlannedMessages;
+use redrive_topology::finding_code::FindingCode;
 
 use super::plan::MAX_FINDING;
 use super::{Finding, ReplayPlan, Severity};
 use crate::resources::conditions::cut;
-
-/// This finding ends with the digest of the stored list.
-const GROUPS_CHECK: &str = "MessageGroups";
 
 impl ReplayPlan {
     /// Binds the plan and its hash to its groups and its time.
@@ -23,11 +20,15 @@ impl ReplayPlan {
             "the plan covers these message groups ({} in all), each in its order and up to the cut-off, {made}: {names}. Their digest is {digest}",
             list.count()
         );
-        self.findings.push(Finding { severity: Severity::Info, check: GROUPS_CHECK.to_owned(), message });
+        self.findings.push(Finding {
+            severity: Severity::Info,
+            check: FindingCode::MessageGroups.to_string(),
+            message,
+        });
     }
 
     pub(crate) fn moves_groups(&self) -> bool {
-        self.finding(GROUPS_CHECK).is_some()
+        self.finding(FindingCode::MessageGroups).is_some()
     }
 
     /// Whether a worker needs the list of the plan's messages or groups.
@@ -38,13 +39,13 @@ impl ReplayPlan {
     pub(crate) fn stored_digest(&self) -> Option<&str> {
         match &self.exact {
             Some(exact) => Some(&exact.digest),
-            None => self.finding(GROUPS_CHECK)?.rsplit(' ').next(),
+            None => self.finding(FindingCode::MessageGroups)?.rsplit(' ').next(),
         }
     }
 
     /// Whether `matching` is only a lower bound.
     pub(crate) fn has_unseen_messages(&self) -> bool {
-        self.finding(UNSEEN_CHECK).is_some()
+        self.finding(FindingCode::UnseenMessages).is_some()
     }
 
     /// The number of messages that an approval or a budget must allow, before any limit.

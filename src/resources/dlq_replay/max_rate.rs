@@ -1,5 +1,7 @@
 //! The pipeline's `maxRate` caps the rate of a replay, before and during its run.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::{DlqReplay, DlqReplaySpec, Finding, Severity};
 use crate::resources::{ReplayPolicy, RetryPipeline};
 
@@ -23,7 +25,7 @@ impl DlqReplay {
         let rate = self.spec.rate().filter(|rate| *rate > most)?;
         Some(Finding {
             severity: Severity::Warning,
-            check: "RateCapped".to_owned(),
+            check: FindingCode::RateCapped.to_string(),
             message: format!(
                 "the replay moves at most {most} {} per second: for {rate}, raise replayPolicy.maxRate in the pipeline",
                 words.messages

@@ -9,6 +9,7 @@ use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::{PlannedReplay, hash};
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use super::{
     Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, Severity,
@@ -105,7 +106,7 @@ impl ReplayPlan {
                 let message = format!("a discard needs a plan that names each {}, but {why}", words.message);
                 self.findings.push(Finding {
                     severity: Severity::Error,
-                    check: "DiscardTooLarge".to_owned(),
+                    check: FindingCode::DiscardTooLarge.to_string(),
                     message,
                 });
             }
@@ -122,7 +123,11 @@ impl ReplayPlan {
             self.made.0,
             messages = words.messages
         );
-        self.findings.push(Finding { severity: Severity::Warning, check: "CutOff".to_owned(), message });
+        self.findings.push(Finding {
+            severity: Severity::Warning,
+            check: FindingCode::CutOff.to_string(),
+            message,
+        });
     }
 }
 

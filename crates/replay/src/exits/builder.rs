@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, describe_time};
 use crate::words::BrokerWords;
 
@@ -20,7 +22,7 @@ impl<'a> ExitBuilder<'a> {
     }
 
     /// An exit that no accepted loss permits.
-    pub fn refuse(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+    pub fn refuse(&self, check: FindingCode, cause: &str, repair: &str) -> TargetExit {
         TargetExit {
             kind: ExitKind::OtherRoute,
             queue: self.name.to_owned(),
@@ -33,7 +35,7 @@ impl<'a> ExitBuilder<'a> {
         }
     }
 
-    pub fn warn(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+    pub fn warn(&self, check: FindingCode, cause: &str, repair: &str) -> TargetExit {
         TargetExit { effect: ExitEffect::Unverified, ..self.refuse(check, cause, repair) }
     }
 
@@ -58,7 +60,7 @@ impl<'a> ExitBuilder<'a> {
             None => return None,
         };
         let cause = format!("deletes {} after {}, {detail}", self.words.messages, describe_time(retention));
-        let exit = self.refuse("TargetExpires", &cause, &format!("raise its {setting} {needed}"));
+        let exit = self.refuse(FindingCode::TargetExpires, &cause, &format!("raise its {setting} {needed}"));
         Some(self.unless_accepted(exit, ExitKind::Expiry))
     }
 }

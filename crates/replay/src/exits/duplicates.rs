@@ -2,10 +2,10 @@
 //!
 //! `plan::full_queue` refuses a queue that is already full. This exit covers one that fills up during the run.
 
-use redrive_topology::read_safety::DROPS_HEAD_CHECK;
+use redrive_topology::finding_code::FindingCode;
 
 use super::vhost::VhostState;
-use super::{ExitEffect, ExitKind, ExitQuery, ORIGIN_FILLS_CHECK, PaceRule, TargetExit, TargetExits};
+use super::{ExitEffect, ExitKind, ExitQuery, PaceRule, TargetExit, TargetExits};
 use crate::capabilities::Capabilities;
 
 /// `None` if the replayed queue pushes out nothing, or no message can return to it. `listed` has all other exits.
@@ -17,7 +17,7 @@ pub(super) fn duplicate_exit(
     let name = query.replayed_queue.as_ref().filter(|_| query.reserves_duplicate_room)?;
     let queue = vhost.queue(name)?;
     let limits = queue.limits().filter(|limits| limits.drops_head)?;
-    let has_route_back = listed.exits.iter().any(|exit| exit.check == ORIGIN_FILLS_CHECK);
+    let has_route_back = listed.exits.iter().any(|exit| exit.check == FindingCode::OriginFills);
     // A consumer can publish its failures to the queue without any route.
     let has_consumers = listed.targets.iter().any(|target| vhost.consumers(target) != Some(0));
     let by_policy =
@@ -27,7 +27,7 @@ pub(super) fn duplicate_exit(
         kind: ExitKind::DlqOverflow,
         queue: name.clone(),
         effect: ExitEffect::NeedsPace(PaceRule::DuplicateRoom { queue: name.clone(), limits }),
-        check: DROPS_HEAD_CHECK,
+        check: FindingCode::OriginDropsHead,
         cause: format!("{name:?} drops its oldest messages when it is full"),
         repair: format!(
             "{by_policy}cancel the replay, and save the whole queue with redrive export{}",

@@ -30,6 +30,8 @@ mod vhost;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
+
 pub use self::builder::ExitBuilder;
 pub use self::expiry::TargetExpiry;
 pub use self::monitor::{TargetMonitor, TargetPermit, UnverifiedExits};
@@ -49,15 +51,6 @@ use crate::words::BrokerWords;
 
 /// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
 pub const MIN_RETENTION: Duration = Duration::from_secs(3_600);
-
-/// The finding for a target that refuses messages when it is full.
-pub const REFUSING_LIMIT_CHECK: &str = "TargetLimit";
-
-/// The finding of an exit that leads back to the replayed queue, if that queue drops messages when it is full.
-pub const ORIGIN_FILLS_CHECK: &str = "OriginFills";
-
-/// The finding for an exit of the queue that keeps the originals.
-pub const ORIGINALS_CHECK: &str = "OriginalsQueue";
 
 /// How a message leaves its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -96,7 +89,7 @@ pub struct TargetExit {
     pub queue: String,
     pub effect: ExitEffect,
     /// The name of its finding in a plan.
-    pub check: &'static str,
+    pub check: FindingCode,
     /// What happens, as a clause.
     pub cause: String,
     /// What the user can do, as an imperative. Empty if there is nothing to repair.
@@ -109,7 +102,7 @@ pub struct TargetExit {
 impl TargetExit {
     /// An exit of the exchanges that lead to the target.
     fn for_route(
-        check: &'static str,
+        check: FindingCode,
         effect: ExitEffect,
         cause: String,
         repair: &str,
@@ -294,9 +287,9 @@ pub fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMess
     }
     // Originals are the last copy, so `acceptLoss` does not apply to their queue. A refused original is retried.
     for exit in listed.exits.iter_mut().filter(|exit| query.originals_queue.as_ref() == Some(&exit.queue)) {
-        if exit.check != REFUSING_LIMIT_CHECK {
+        if exit.check != FindingCode::TargetLimit {
             exit.effect = ExitEffect::Drops;
-            exit.check = ORIGINALS_CHECK;
+            exit.check = FindingCode::OriginalsQueue;
         }
     }
     listed

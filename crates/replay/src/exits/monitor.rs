@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::statistics::{MAX_STATISTICS_DELAY, STATISTICS_DELAY};
 
 use super::departures::SeenDepartures;
@@ -11,7 +12,6 @@ use super::expiry::{DeliveryCounters, TargetExpiry};
 use super::job_time::{JobTimes, LateCount};
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
-use super::planned::ROUTE_CHANGED_CHECK;
 use super::shortened_ttl::ShortenedTtls;
 use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
@@ -263,7 +263,7 @@ impl TargetMonitor {
                     | PaceRule::DuplicateRoom { .. }
                     | PaceRule::ExpiringToDlq { .. },
                 ) => {}
-                ExitEffect::Drops if exit.check == ROUTE_CHANGED_CHECK => {
+                ExitEffect::Drops if exit.check == FindingCode::RouteChanged => {
                     self.unverified.add(exit.cause.clone())
                 }
                 ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Destination, QueueType};
 use redrive_topology::routes::dropping::is_marked;
 use redrive_topology::routes::senders::dead_letter_senders;
@@ -10,13 +11,9 @@ use super::dead_letters::{DeadLetterEnd, DeadLetterFollower, DeadLetterPath, Dea
 use super::missing_route::{expiry_remedy, find_route_evidence, route_remedy};
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceRule, describe_time};
-use super::planned::{DROPPED_CHECK, ELSEWHERE_CHECK, NO_EXCHANGE_CHECK, ROUTE_CHANGED_CHECK};
 use super::remedy::{RESTORE_ROUTE, choose_target, test_first};
 use super::vhost::{VhostQueue, VhostState};
-use super::{
-    ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, ORIGIN_FILLS_CHECK, REFUSING_LIMIT_CHECK, TargetExit,
-    TargetExits, TargetUse,
-};
+use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetExits, TargetUse};
 use crate::capabilities::Capabilities;
 
 /// The shortest TTL that pacing can protect: checks of a queue's depth are too slow for a shorter one.
@@ -29,11 +26,12 @@ const MORE_CONSUMERS: &str = "add consumers";
 
 /// The kind of an exit, and the name of its finding.
 #[derive(Clone, Copy)]
-struct ExitName(ExitKind, &'static str);
+struct ExitName(ExitKind, FindingCode);
 
-const EXPIRY: ExitName = ExitName(ExitKind::Expiry, "TargetExpires");
-const DELETION: ExitName = ExitName(ExitKind::QueueDeletion, "TargetTemporary");
-const AUTO_ACKNOWLEDGEMENT: ExitName = ExitName(ExitKind::AutoAcknowledgement, "TargetAutoAcknowledges");
+const EXPIRY: ExitName = ExitName(ExitKind::Expiry, FindingCode::TargetExpires);
+const DELETION: ExitName = ExitName(ExitKind::QueueDeletion, FindingCode::TargetTemporary);
+const AUTO_ACKNOWLEDGEMENT: ExitName =
+    ExitName(ExitKind::AutoAcknowledgement, FindingCode::TargetAutoAcknowledges);
 
 pub(super) struct QueueExits<'a> {
     pub(super) vhost: &'a VhostState,
@@ -119,7 +117,7 @@ impl QueueExits<'_> {
         if rejects && !harms_others {
             return;
         }
-        let check = if rejects { REFUSING_LIMIT_CHECK } else { "TargetDropsHead" };
+        let check = if rejects { FindingCode::TargetLimit } else { FindingCode::TargetDropsHead };
         let overflow = if rejects { "refuses messages" } else { "drops its oldest messages" };
         let cause = format!("{name:?} has a limit and {overflow} when it is full");
         let repair = match self.target_use {
@@ -188,9 +186,11 @@ impl QueueExits<'_> {
         };
         let rejected = format!("a message that is rejected in {name:?}");
         match &path.end {
-            DeadLetterEnd::Watched => self.add(named("FailuresKept"), ExitEffect::Keeps, rejected, ""),
+            DeadLetterEnd::Watched => {
+                self.add(named(FindingCode::FailuresKept), ExitEffect::Keeps, rejected, "")
+            }
             DeadLetterEnd::Elsewhere(end) if self.leaves_plan(&path) => {
-                let changed = ExitName(ExitKind::OtherRoute, ROUTE_CHANGED_CHECK);
+                let changed = ExitName(ExitKind::OtherRoute, FindingCode::RouteChanged);
                 self.add(
                     changed,
                     ExitEffect::Drops,
@@ -201,7 +201,7 @@ impl QueueExits<'_> {
             DeadLetterEnd::Elsewhere(end) | DeadLetterEnd::Unknown(end) => {
                 let repair = test_first(self.query.names);
                 self.add(
-                    named(ELSEWHERE_CHECK),
+                    named(FindingCode::FailuresElsewhere),
                     ExitEffect::Unverified,
                     format!("{rejected} {end}"),
                     &repair,
@@ -209,7 +209,7 @@ impl QueueExits<'_> {
             }
             DeadLetterEnd::Dropped { cause, repair } => {
                 return self.add(
-                    named(DROPPED_CHECK),
+                    named(FindingCode::FailuresDropped),
                     ExitEffect::Drops,
                     format!("{rejected} {cause}"),
                     repair,
@@ -226,7 +226,7 @@ impl QueueExits<'_> {
             let cause =
                 format!("{missing}, so a message that fails again is kept only if its consumer publishes it");
             return self.add(
-                ExitName(ExitKind::Rejection, NO_EXCHANGE_CHECK),
+                ExitName(ExitKind::Rejection, FindingCode::NoDeadLetterExchange),
                 ExitEffect::Unverified,
                 cause,
                 "",
@@ -234,7 +234,12 @@ impl QueueExits<'_> {
         };
         let cause = format!("a rejected message is lost, because {missing}, although {evidence}");
         let repair = route_remedy(self.vhost, &self.queue);
-        self.add(ExitName(ExitKind::Rejection, DROPPED_CHECK), ExitEffect::Drops, cause, &repair);
+        self.add(
+            ExitName(ExitKind::Rejection, FindingCode::FailuresDropped),
+            ExitEffect::Drops,
+            cause,
+            &repair,
+        );
     }
 
     /// Whether failures reach a foreign queue, where the plan expects them in the DLQ. An edit of the pipeline may add
@@ -250,7 +255,12 @@ impl QueueExits<'_> {
     fn add_unseen_failures(&mut self) {
         if self.is_consumed() {
             let cause = format!("the failures in {:?} can't be seen", self.queue.name);
-            self.add(ExitName(ExitKind::Rejection, NO_EXCHANGE_CHECK), ExitEffect::Unverified, cause, "");
+            self.add(
+                ExitName(ExitKind::Rejection, FindingCode::NoDeadLetterExchange),
+                ExitEffect::Unverified,
+                cause,
+                "",
+            );
         }
     }
 
@@ -270,7 +280,7 @@ impl QueueExits<'_> {
         let name = self.queue.name;
         for (receiver, limits) in path.limited {
             let is_replayed = self.query.replayed_queue.as_ref() == Some(&receiver);
-            let check = if is_replayed { ORIGIN_FILLS_CHECK } else { "FailureQueueFills" };
+            let check = if is_replayed { FindingCode::OriginFills } else { FindingCode::FailureQueueFills };
             let cause =
                 format!("{receiver:?} has a limit, and drops dead letters of {name:?} when it is full");
             let by_policy = self.vhost.queue(&receiver).and_then(|queue| queue.settings.overflow_remedy());
@@ -306,7 +316,7 @@ impl QueueExits<'_> {
             None => {
                 let cause =
                     format!("the broker does not report whether the consumers of {name:?} acknowledge");
-                let named = ExitName(ExitKind::AutoAcknowledgement, "ConsumersUnknown");
+                let named = ExitName(ExitKind::AutoAcknowledgement, FindingCode::ConsumersUnknown);
                 self.add(named, ExitEffect::Unverified, cause, "");
             }
         }

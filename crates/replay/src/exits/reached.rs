@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::replaced_queue;
 use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::trace::RouteTracer;
 
 use super::outgoing::{MAX_KEYS, OutgoingMessages};
-use super::planned::{ALTERNATE_CAUSE_PREFIX, ALTERNATE_CHECK, ROUTE_CHANGED_CHECK, ROUTES_UNKNOWN_CHECK};
+use super::planned::ALTERNATE_CAUSE_PREFIX;
 use super::remedy::RESTORE_ROUTE;
 use super::replay_exchange::check_replay_exchange;
 use super::vhost::VhostState;
@@ -101,7 +102,7 @@ fn alternate_exit(
     let cause = format!(
         "{ALTERNATE_CAUSE_PREFIX}{exchange:?} with the key {key:?} go to the alternate exchange {alternate:?} and count as moved"
     );
-    TargetExit::for_route(ALTERNATE_CHECK, effect, cause, BIND_QUEUE, query.names)
+    TargetExit::for_route(FindingCode::TargetAlternateExchange, effect, cause, BIND_QUEUE, query.names)
 }
 
 /// A queue that was bound to the target exchange after the plan.
@@ -114,17 +115,17 @@ fn unplanned_queue_exit(query: &ExitQuery, reached: &ReachedQueues) -> Option<Ta
     let others = list_names(reached.receivers.union(&reached.copies).filter(|queue| !is_planned(queue)));
     let cause = format!("{name:?} leads to {others}, which the plan does not name");
     (!others.is_empty()).then(|| {
-        TargetExit::for_route(ROUTE_CHANGED_CHECK, ExitEffect::Drops, cause, RESTORE_ROUTE, query.names)
+        TargetExit::for_route(FindingCode::RouteChanged, ExitEffect::Drops, cause, RESTORE_ROUTE, query.names)
     })
 }
 
 /// Stops the run, which would only move messages to the end of the queue that it reads.
 fn loop_exit(exchange: &str, key: &str, replayed: &str, names: SettingNames) -> TargetExit {
     let cause = format!("{exchange:?} can't route the key {key:?}, so those messages return to {replayed:?}");
-    TargetExit::for_route("TargetIsOrigin", ExitEffect::Drops, cause, BIND_QUEUE, names)
+    TargetExit::for_route(FindingCode::TargetIsOrigin, ExitEffect::Drops, cause, BIND_QUEUE, names)
 }
 
 fn unchecked_keys_exit(names: SettingNames) -> TargetExit {
     let cause = format!("only the routes of the first {MAX_KEYS} routing keys are checked");
-    TargetExit::for_route(ROUTES_UNKNOWN_CHECK, ExitEffect::Unverified, cause, "", names)
+    TargetExit::for_route(FindingCode::RoutesUnknown, ExitEffect::Unverified, cause, "", names)
 }

@@ -1,5 +1,6 @@
 //! The route from `Q.return.replay` to its work queue, which can change during a run.
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::replaced_queue;
 use redrive_topology::pipeline::PipelineNames;
 use redrive_topology::routes::notes::list_names;
@@ -7,7 +8,6 @@ use redrive_topology::routes::trace::RouteTracer;
 use redrive_topology::routes::{alternate, self_binding};
 
 use super::outgoing::OutgoingMessages;
-use super::planned::{ALTERNATE_CHECK, ROUTE_CHANGED_CHECK};
 use super::vhost::VhostState;
 use super::{ExitEffect, ExitQuery, TargetExit, TargetExits};
 
@@ -32,7 +32,7 @@ pub(super) fn check_replay_exchange(
     others.retain(|other| other != queue && replaced_queue(other) != Some(queue));
     let is_bound = others.len() < reached;
     if !others.is_empty() {
-        let check = if is_bound { ROUTE_CHANGED_CHECK } else { ALTERNATE_CHECK };
+        let check = if is_bound { FindingCode::RouteChanged } else { FindingCode::TargetAlternateExchange };
         let cause = format!("{name:?} leads to {}, which the plan does not name", list_names(&others));
         let repair = format!("bind {queue:?} to that exchange, and no other queue");
         listed.exits.push(TargetExit::for_route(check, ExitEffect::Drops, cause, &repair, query.names));
@@ -42,7 +42,7 @@ pub(super) fn check_replay_exchange(
             "{queue:?} has lost its binding to {name:?}, and may have been recreated without its messages"
         );
         listed.exits.push(TargetExit::for_route(
-            ROUTE_CHANGED_CHECK,
+            FindingCode::RouteChanged,
             ExitEffect::Unverified,
             cause,
             "",

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::format::{ConsumerInfo, ConsumerName, NatsTime, StreamInfo};
 use crate::plan::preflight::PreflightFinding;
-
-pub const BACKLOG_CHECK: &str = "BacklogOutrunsCopies";
 
 /// How long a message can take to reach the stream of recent messages.
 pub const MAX_REPUBLISH_LAG: Duration = Duration::from_secs(5);
@@ -48,7 +48,7 @@ impl ConsumerBacklog<'_> {
                 self.find_near_limit()?
             )
         };
-        Some(PreflightFinding::warning(BACKLOG_CHECK, message))
+        Some(PreflightFinding::warning(FindingCode::BacklogOutrunsCopies, message))
     }
 
     fn age(&self) -> Duration {
@@ -87,7 +87,7 @@ pub fn unknown_backlog_finding(name: &ConsumerName) -> PreflightFinding {
         name.stream(),
         name.recent_stream()
     );
-    PreflightFinding::warning("BacklogUnknown", message)
+    PreflightFinding::warning(FindingCode::BacklogUnknown, message)
 }
 
 #[cfg(test)]

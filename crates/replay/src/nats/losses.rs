@@ -1,5 +1,7 @@
 //! What an application's stream and consumer can lose before the collector has copied it.
 
+use redrive_topology::finding_code::FindingCode;
+
 use crate::nats::format::desired::{republished_subject, republishes_to_redrive};
 use crate::nats::format::{
     ConsumerAckPolicy, ConsumerConfig, ConsumerName, NatsVersion, StreamConfig, StreamDiscard,
@@ -39,7 +41,9 @@ pub fn loss_findings(
 /// A stream that deletes terminated messages does no harm while its consumer terminates none.
 pub fn weigh_by_losses(findings: &mut [PreflightFinding], stream: &StreamConfig, lost: u64) {
     if lost == 0 && !stream.deletes_exhausted() {
-        for finding in findings.iter_mut().filter(|finding| finding.check == "TerminatedMessagesLost") {
+        for finding in
+            findings.iter_mut().filter(|finding| finding.check == FindingCode::TerminatedMessagesLost)
+        {
             finding.severity = PreflightSeverity::Info;
         }
     }
@@ -51,7 +55,7 @@ pub fn check_size(config: &StreamConfig) -> Option<PreflightFinding> {
         "stream {} has no max_bytes, and can fill the account: apply the pipeline again, if necessary after a replay",
         config.name
     );
-    (config.max_bytes <= 0).then(|| PreflightFinding::info("StreamUnlimited", message))
+    (config.max_bytes <= 0).then(|| PreflightFinding::info(FindingCode::StreamUnlimited, message))
 }
 
 pub fn check_version(
@@ -65,7 +69,7 @@ pub fn check_version(
     );
     let is_affected = stream.retention == StreamRetention::WorkQueue && stream.num_replicas > 1;
     (is_affected && version.loses_exhausted())
-        .then(|| PreflightFinding::warning("TerminatedMessagesLost", message))
+        .then(|| PreflightFinding::warning(FindingCode::TerminatedMessagesLost, message))
 }
 
 pub fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
@@ -73,7 +77,7 @@ pub fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -> Optio
         let message = format!(
             "consumer {name} does not acknowledge single messages: recreate it with ack_policy explicit"
         );
-        PreflightFinding::error("AckPolicy", message)
+        PreflightFinding::error(FindingCode::AckPolicy, message)
     })
 }
 
@@ -90,12 +94,12 @@ fn check_terminated(
     let republish = format!("make the stream republish \">\" to \"{}\"", republished_subject(name, ">"));
     let lost = |remedy: &str| {
         let message = format!("{loss}: {remedy}");
-        PreflightFinding::warning("TerminatedMessagesLost", message)
+        PreflightFinding::warning(FindingCode::TerminatedMessagesLost, message)
     };
     Some(match (&config.retention, keep_terminated) {
         (StreamRetention::Limits, KeepTerminated::Off | KeepTerminated::Interrupted) => return None,
         (StreamRetention::Limits, KeepTerminated::On) => PreflightFinding::info(
-            "KeepTerminatedUnneeded",
+            FindingCode::KeepTerminatedUnneeded,
             format!("stream {stream} keeps terminated messages itself, so keepTerminated adds no stream"),
         ),
         (_, KeepTerminated::Interrupted) => lost("apply the pipeline again, to reconnect keepTerminated"),
@@ -103,9 +107,10 @@ fn check_terminated(
         (_, KeepTerminated::Off) => {
             lost(&format!("{OWN_COPY_REMEDY}, or set keepTerminated and {republish}"))
         }
-        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => {
-            PreflightFinding::warning("RepublishMissing", format!("{loss}: for keepTerminated, {republish}"))
-        }
+        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => PreflightFinding::warning(
+            FindingCode::RepublishMissing,
+            format!("{loss}: for keepTerminated, {republish}"),
+        ),
         (_, KeepTerminated::On) => {
             let message = format!(
                 "keepTerminated saves a message that is collected within an hour of its publication and within the \
@@ -113,7 +118,7 @@ fn check_terminated(
                  Nats-Expected-* or Nats-Rollup header: for those, {OWN_COPY_REMEDY}",
                 name.recent_stream()
             );
-            PreflightFinding::info("TerminatedMessagesKept", message)
+            PreflightFinding::info(FindingCode::TerminatedMessagesKept, message)
         }
     })
 }
@@ -124,7 +129,7 @@ fn check_deliveries(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<Pr
             "consumer {name} redelivers without limit, so only terminated messages become dead letters: set \
              max_deliver, before NATS 2.15 above the deliveries of any message that is failing now"
         );
-        PreflightFinding::warning("UnlimitedDeliveries", message)
+        PreflightFinding::warning(FindingCode::UnlimitedDeliveries, message)
     })
 }
 
@@ -135,7 +140,7 @@ fn check_backoff(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<Prefl
          make it longer than the slowest handler",
         first / 1_000_000
     );
-    Some(PreflightFinding::warning("ShortBackOff", message))
+    Some(PreflightFinding::warning(FindingCode::ShortBackOff, message))
 }
 
 fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<PreflightFinding> {
@@ -161,7 +166,7 @@ fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<PreflightF
             name.stream(),
             active.join(", ")
         );
-        PreflightFinding::info("StreamLimits", message)
+        PreflightFinding::info(FindingCode::StreamLimits, message)
     })
 }
 

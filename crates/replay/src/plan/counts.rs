@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::RouteNote;
 
 use super::discarded_groups::DiscardedGroups;
 use super::failure_route::FailureRoute;
-use super::finding::{PreflightFinding, UNKNOWN_AGE_CHECK};
+use super::finding::PreflightFinding;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use super::remarks::{self, RemarkCounts};
@@ -309,13 +310,13 @@ impl SelectionCounter {
             .groups
             .findings(ready.unwrap_or_default().saturating_sub(self.counts.examined), criteria.is_list());
         let split = self.groups.describe_split(names);
-        findings.extend(split.map(|why| PreflightFinding::error("GroupSplit", why)));
+        findings.extend(split.map(|why| PreflightFinding::error(FindingCode::GroupSplit, why)));
         if let count @ 1.. = self.classifier.unjudged().without_time
             && self.broker.capabilities().has_leased_reads
         {
             let why = criteria.explain_unrecorded_time(self.fence);
             findings.push(PreflightFinding::warning(
-                UNKNOWN_AGE_CHECK,
+                FindingCode::UnknownAge,
                 format!("some messages stay, because {why} ({count} in all)"),
             ));
         }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::finding::PreflightFinding;
 use super::groups::{SeenGroups, VISIBLE_MESSAGES};
 
@@ -48,6 +50,6 @@ impl DiscardedGroups {
                     || group.discarded < group.seen
                     || group.seen >= VISIBLE_MESSAGES && !covers_unseen
             })
-            .then(|| PreflightFinding::warning("GroupPartlyDiscarded", message.to_owned()))
+            .then(|| PreflightFinding::warning(FindingCode::GroupPartlyDiscarded, message.to_owned()))
     }
 }

@@ -1,8 +1,10 @@
 //! The exits of a target as findings of a plan.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::finding::PreflightSeverity::{Error, Info, Warning};
 use super::finding::{PreflightFinding, PreflightSeverity};
-use crate::exits::{ExitEffect, PaceRule, REFUSING_LIMIT_CHECK, TargetExit, TargetExits, TargetPermit};
+use crate::exits::{ExitEffect, PaceRule, TargetExit, TargetExits, TargetPermit};
 
 /// A finding for each exit that does not simply keep the message, and one if no message may move now.
 pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<PreflightFinding> {
@@ -10,14 +12,10 @@ pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<Prefligh
     match permit {
         TargetPermit::Wait(why) => {
             let message = format!("the replay would wait now, because {why}");
-            findings.push(PreflightFinding { severity: Warning, check: "TargetWaits", message });
+            findings.push(PreflightFinding::new(Warning, FindingCode::TargetWaits, message));
         }
         TargetPermit::Unsafe(why) if exits.dropping().is_none() => {
-            findings.push(PreflightFinding {
-                severity: Error,
-                check: "FailuresDropped",
-                message: why.clone(),
-            });
+            findings.push(PreflightFinding::new(Error, FindingCode::FailuresDropped, why.clone()));
         }
         TargetPermit::Allows(_)
         | TargetPermit::Unmeasured(_)
@@ -36,17 +34,17 @@ fn to_finding(exit: &TargetExit) -> Option<PreflightFinding> {
         ExitEffect::Unverified if repair.is_empty() => (Info, cause.clone()),
         ExitEffect::Unverified => (Warning, format!("{cause}: {repair}")),
         ExitEffect::NeedsPace(rule) => {
-            let (severity, pace) = describe_pace(rule, check);
+            let (severity, pace) = describe_pace(rule, *check);
             (severity, format!("{cause}, so the replay {pace}: to avoid waits, {repair}"))
         }
     };
-    Some(PreflightFinding { severity, check, message })
+    Some(PreflightFinding::new(severity, *check, message))
 }
 
 /// The string follows the words "the replay".
-fn describe_pace(rule: &PaceRule, check: &str) -> (PreflightSeverity, &'static str) {
+fn describe_pace(rule: &PaceRule, check: FindingCode) -> (PreflightSeverity, &'static str) {
     match rule {
-        PaceRule::Room { .. } if check == REFUSING_LIMIT_CHECK => (Info, "leaves room in it"),
+        PaceRule::Room { .. } if check == FindingCode::TargetLimit => (Info, "leaves room in it"),
         PaceRule::Room { .. } => (Warning, "waits before it is full"),
         PaceRule::DeadLetterRoom { .. } | PaceRule::DuplicateRoom { .. } => {
             (Info, "moves only while it has room for them")

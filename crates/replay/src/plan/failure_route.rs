@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use redrive_topology::effective::PolicyIndex;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::Observed;
 use redrive_topology::routes::{DeadLetterRoute, follow};
 
@@ -88,26 +89,26 @@ impl FailureRoute {
             FailureDestination::DeadLetterQueue => return None,
             FailureDestination::Elsewhere => (
                 PreflightSeverity::Warning,
-                "FailuresElsewhere",
+                FindingCode::FailuresElsewhere,
                 format!(
                     "a message that is rejected again goes to the exchange {exchange:?} with the key {key:?}, and may not reach {dlq:?}: test it with select.limit 1 first"
                 ),
             ),
             FailureDestination::NoRoute => (
                 PreflightSeverity::Info,
-                "NoDeadLetterExchange",
+                FindingCode::NoDeadLetterExchange,
                 format!(
                     "the work queue has no dead-letter exchange: a message that fails again reaches {dlq:?} only if its consumer publishes it there"
                 ),
             ),
             FailureDestination::Dropped => (
                 PreflightSeverity::Error,
-                "FailuresDropped",
+                FindingCode::FailuresDropped,
                 format!(
                     "a message that is rejected again would be lost, because the exchange {exchange:?} routes the key {key:?} to no queue: bind {dlq:?} with that key, or give the work queue a dead-letter-routing-key by policy"
                 ),
             ),
         };
-        Some(PreflightFinding { severity, check, message })
+        Some(PreflightFinding::new(severity, check, message))
     }
 }

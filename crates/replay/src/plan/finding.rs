@@ -1,7 +1,6 @@
 //! A finding of the preflight checks.
 
-pub(super) const UNKNOWN_AGE_CHECK: &str = "UnknownAge";
-pub(super) const UNMOVABLE_CHECK: &str = "Unmovable";
+use redrive_topology::finding_code::FindingCode;
 
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -27,17 +26,28 @@ pub struct PreflightFinding {
 
 impl PreflightFinding {
     #[doc(hidden)]
-    pub fn error(check: &'static str, message: String) -> Self {
-        Self { severity: PreflightSeverity::Error, check, message }
+    pub fn new(severity: PreflightSeverity, code: FindingCode, message: String) -> Self {
+        Self { severity, check: code.as_str(), message }
     }
 
     #[doc(hidden)]
-    pub fn warning(check: &'static str, message: String) -> Self {
-        Self { severity: PreflightSeverity::Warning, check, message }
+    pub fn error(code: FindingCode, message: String) -> Self {
+        Self::new(PreflightSeverity::Error, code, message)
     }
 
     #[doc(hidden)]
-    pub fn info(check: &'static str, message: String) -> Self {
-        Self { severity: PreflightSeverity::Info, check, message }
+    pub fn warning(code: FindingCode, message: String) -> Self {
+        Self::new(PreflightSeverity::Warning, code, message)
+    }
+
+    #[doc(hidden)]
+    pub fn info(code: FindingCode, message: String) -> Self {
+        Self::new(PreflightSeverity::Info, code, message)
+    }
+
+    /// Whether the check could not read what it needs.
+    #[doc(hidden)]
+    pub fn is_inconclusive(&self) -> bool {
+        FindingCode::from_name(self.check).is_some_and(FindingCode::is_inconclusive)
     }
 }

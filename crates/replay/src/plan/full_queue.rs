@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use redrive_topology::read_safety::{DROPS_HEAD_CHECK, ReadFacts};
+use redrive_topology::finding_code::FindingCode;
+use redrive_topology::read_safety::ReadFacts;
 
 use super::facts::TargetFacts;
 use super::finding::{PreflightFinding, PreflightSeverity};
@@ -32,7 +33,8 @@ impl FullQueueRisk {
         if self.is_safe_from_head && !skips_messages {
             return None;
         }
-        let finding = |severity, message| PreflightFinding { severity, check: DROPS_HEAD_CHECK, message };
+        let finding =
+            |severity, message| PreflightFinding::new(severity, FindingCode::OriginDropsHead, message);
         Some(match accepted.contains(&ExitKind::DlqOverflow) {
             true => finding(PreflightSeverity::Warning, self.message.clone()),
             false => finding(PreflightSeverity::Error, format!("{}: {}", self.message, self.remedy)),

@@ -5,6 +5,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::finding::PreflightFinding;
@@ -17,9 +18,6 @@ use crate::settings::{KeptReason, MessageDecision, RunFence};
 
 /// The most that one read sees of a group.
 pub(super) const VISIBLE_MESSAGES: u64 = 10;
-
-pub const UNSEEN_CHECK: &str = "UnseenMessages";
-pub(super) const BLOCKED_CHECK: &str = "GroupBlocked";
 
 /// Both follow the words "some messages".
 pub const BLOCKED_ADVICE: &str = "stay, because an earlier message of their group stays or has another target: \
@@ -171,8 +169,10 @@ impl SeenGroups {
 
     /// `unread` is the difference between the queue's approximate count and the read.
     pub(super) fn findings(&self, unread: u64, is_list: bool) -> Vec<PreflightFinding> {
-        let staying =
-            [(BLOCKED_CHECK, self.blocked, BLOCKED_ADVICE), ("AfterCutOff", self.late, LATE_ADVICE)];
+        let staying = [
+            (FindingCode::GroupBlocked, self.blocked, BLOCKED_ADVICE),
+            (FindingCode::AfterCutOff, self.late, LATE_ADVICE),
+        ];
         let staying = staying.into_iter().filter(|(_, count, _)| *count > 0).map(|(check, count, why)| {
             PreflightFinding::warning(check, format!("some messages {why} ({count} in all)"))
         });
@@ -197,7 +197,7 @@ impl SeenGroups {
                 "{}. The plan counts only those that it has seen. The others {others}",
                 describe_unseen(unread)
             );
-            PreflightFinding::warning(UNSEEN_CHECK, message)
+            PreflightFinding::warning(FindingCode::UnseenMessages, message)
         })
     }
 

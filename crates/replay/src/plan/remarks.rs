@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::finding::{PreflightFinding, UNMOVABLE_CHECK};
+use redrive_topology::finding_code::FindingCode;
+
+use super::finding::PreflightFinding;
 use crate::edit::MessageEdit;
 use crate::message::broker::BrokerKind;
 use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting};
@@ -28,11 +30,11 @@ impl RemarkCounts {
     pub(super) fn findings(&self, words: BrokerWords) -> impl Iterator<Item = PreflightFinding> {
         let BrokerWords { messages, queue, .. } = words;
         let warnings = self.warnings.iter().map(|(warning, count)| {
-            PreflightFinding::warning("InputMayDiffer", format!("{warning} ({count} in all)"))
+            PreflightFinding::warning(FindingCode::InputMayDiffer, format!("{warning} ({count} in all)"))
         });
         warnings.chain(self.refusals.iter().map(move |(reason, count)| {
             let text = format!("some {messages} stay in the {queue} ({count} in all), because {reason}");
-            PreflightFinding::warning(UNMOVABLE_CHECK, text)
+            PreflightFinding::warning(FindingCode::Unmovable, text)
         }))
     }
 }
@@ -41,7 +43,7 @@ impl RemarkCounts {
 pub(super) fn check_header_names(broker: BrokerKind, edit: &MessageEdit) -> Option<PreflightFinding> {
     let mut set_headers = edit.headers.iter().filter(|(_, value)| value.is_some());
     let why = set_headers.find_map(|(name, _)| broker.refuse_header_name(name))?;
-    Some(PreflightFinding::error("InvalidHeaderName", why))
+    Some(PreflightFinding::error(FindingCode::InvalidHeaderName, why))
 }
 
 /// A function gets only a payload, so a change of headers would have no effect.
@@ -55,5 +57,5 @@ pub(super) fn check_function_headers(
     let edits_headers = edit.is_some_and(|edit| !edit.headers.is_empty());
     let message = "a function receives no headers: leave out the edited headers and the idempotency header";
     (edits_headers || rewriting.idempotency.is_some())
-        .then(|| PreflightFinding::error("TargetWithoutHeaders", message.to_owned()))
+        .then(|| PreflightFinding::error(FindingCode::TargetWithoutHeaders, message.to_owned()))
 }

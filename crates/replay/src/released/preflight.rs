@@ -2,6 +2,7 @@
 //! exits need.
 
 use redrive_topology::desired::DEFAULT_DELIVERY_LIMIT;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReaderOptions, read_refusals};
 
@@ -14,6 +15,12 @@ use crate::plan::preflight::{
 use crate::plan::{PlanInput, PlannedReplay};
 use crate::settings::RunGuard;
 use crate::settings::setting_names::SettingNames;
+
+/// The finding of a plan that has read only a part of the queue.
+pub const SCAN_LIMIT_CHECK: &str = FindingCode::ScanLimit.as_str();
+
+/// The finding of a plan that leaves the dead letters of other queues.
+pub const OTHER_QUEUES_CHECK: &str = FindingCode::OtherQueues.as_str();
 
 /// The strictest reader, because the facts don't show whether a full queue can be replayed safely.
 const READER: ReaderOptions = ReaderOptions { allows_unknown: false, is_periodic: true };
@@ -93,16 +100,16 @@ fn length_warning(queue: &QueueFacts, summary: Option<&SelectionCounts>) -> Opti
         let message = format!(
             "{name:?} is full ({limit} messages) and refuses more: wait until its consumers have made room"
         );
-        return Some(PreflightFinding::warning("TargetFull", message));
+        return Some(PreflightFinding::warning(FindingCode::TargetFull, message));
     }
     let message = format!(
         "{name:?} is limited to {limit} messages, fewer than it would receive: the replay waits whenever it is full, so keep the rate below that of its consumers"
     );
-    (ready + summary?.matching > limit).then(|| PreflightFinding::warning("TargetFills", message))
+    (ready + summary?.matching > limit).then(|| PreflightFinding::warning(FindingCode::TargetFills, message))
 }
 
 fn limit_warnings(facts: &PreflightFacts, summary: Option<&SelectionCounts>) -> Vec<PreflightFinding> {
-    let warning = |check, message| PreflightFinding { severity: PreflightSeverity::Warning, check, message };
+    let warning = |check, message| PreflightFinding::new(PreflightSeverity::Warning, check, message);
     let mut found =
         Vec::from_iter(facts.target.reached().into_iter().filter_map(|queue| length_warning(queue, summary)));
     for QueueFacts { name, max_length, max_length_bytes, rejects, message_ttl, .. } in facts.target.reached()
@@ -111,12 +118,12 @@ fn limit_warnings(facts: &PreflightFacts, summary: Option<&SelectionCounts>) -> 
             let message = format!(
                 "{name:?} has a limit and drops its oldest messages when it is full: set overflow to reject-publish"
             );
-            found.push(warning("TargetDropsHead", message));
+            found.push(warning(FindingCode::TargetDropsHead, message));
         }
         if let Some(ttl) = message_ttl.map(names::duration) {
             let message =
                 format!("messages in {name:?} expire after {ttl}: make sure that its consumers keep up");
-            found.push(warning("TargetExpires", message));
+            found.push(warning(FindingCode::TargetExpires, message));
         }
     }
     found

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use crate::message::body_fields::to_pointer;
@@ -24,7 +25,7 @@ pub(super) struct SelectionNotes {
 
 /// A warning, with the name of its check.
 pub struct SelectionWarning {
-    pub check: &'static str,
+    pub check: FindingCode,
     pub message: String,
 }
 
@@ -54,7 +55,7 @@ impl SelectionNotes {
         if !self.unseen_ids.is_empty() {
             let ids = list_names(&self.unseen_ids);
             warn(
-                "IdNotFound",
+                FindingCode::IdNotFound,
                 format!(
                     "some ids match no {message} that was read: check their spelling, or see whether they were replayed or discarded already with `redrive inspect --message-id ID` ({ids})"
                 ),
@@ -65,13 +66,13 @@ impl SelectionNotes {
                 Vec::from_iter(self.unseen_paths.iter().map(|path| format!("{:?}", to_pointer(path))))
                     .join(" or ");
             warn(
-                "PathNotFound",
+                FindingCode::PathNotFound,
                 format!("no {message} has the path {paths} of the expression: check its spelling"),
             );
         }
         if let Some((path, inner)) = self.shadowed_paths.first_key_value() {
             warn(
-                "PathInEnvelope",
+                FindingCode::PathInEnvelope,
                 format!(
                     "the expression reads {path:?} of the envelope, and the payload has that field too: for the payload's, write bodyString({inner:?})"
                 ),
@@ -79,7 +80,7 @@ impl SelectionNotes {
         }
         if let count @ 1.. = self.by_publish_time {
             warn(
-                "AgeOfPublication",
+                FindingCode::AgeOfPublication,
                 format!(
                     "some {messages} have no time of failure, so the selection uses the time at which they were published: they may have failed much later ({count} in all)"
                 ),
@@ -87,7 +88,7 @@ impl SelectionNotes {
         }
         if let count @ 1.. = self.with_ambiguous_writer {
             warn(
-                "AmbiguousWriter",
+                FindingCode::AmbiguousWriter,
                 format!(
                     "some {messages} stay, because the headers of several failures name different origins, and the last one is unknown: select those of this {work_queue} by their ids or fingerprints ({count} in all)"
                 ),

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 
-use crate::plan::preflight::PreflightFinding;
+use crate::plan::preflight::{PreflightFinding, PreflightSeverity};
 use crate::sqs::format::queue_settings::QueueSettings;
 use crate::sqs::routes::DeadLetterSources;
 
@@ -57,23 +58,28 @@ pub fn check_source(source: &QueueSettings, dlq: &QueueSettings) -> Vec<Prefligh
              consumer writes to {:?}",
             source.name, dlq.name
         );
-        return vec![PreflightFinding::warning("OtherDeadLetterQueue", message)];
+        return vec![PreflightFinding::warning(FindingCode::OtherDeadLetterQueue, message)];
     }
     let queues = [source, dlq].map(|queue| (queue.name.clone(), QueueLookup::Found(queue.clone())));
     let findings = check_queues(&queues.into()).into_iter().filter(|(queue, _)| *queue == source.name);
     // A setting that could not be checked must not count as healthy.
-    findings.map(|(_, finding)| PreflightFinding::warning(finding.check, finding.message)).collect()
+    findings
+        .map(|(_, finding)| PreflightFinding { severity: PreflightSeverity::Warning, ..finding })
+        .collect()
 }
 
 pub fn unchecked_finding(queue: &str, why: &str) -> PreflightFinding {
-    PreflightFinding::info("QueueUnchecked", format!("not all settings of {queue:?} were checked: {why}"))
+    PreflightFinding::info(
+        FindingCode::QueueUnchecked,
+        format!("not all settings of {queue:?} were checked: {why}"),
+    )
 }
 
 fn no_policy_finding(queue: &str) -> PreflightFinding {
     let message = format!(
         "{queue:?} has no dead-letter queue, so a failing message returns until it expires: set a RedrivePolicy"
     );
-    PreflightFinding::warning("NoDeadLetterQueue", message)
+    PreflightFinding::warning(FindingCode::NoDeadLetterQueue, message)
 }
 
 fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec<PreflightFinding> {
@@ -84,7 +90,7 @@ fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec
             "{name:?} has maxReceiveCount 1, so one lost response or restarted consumer makes a dead letter: raise it, \
              for example to 5"
         );
-        findings.push(PreflightFinding::warning("SingleReceive", message));
+        findings.push(PreflightFinding::warning(FindingCode::SingleReceive, message));
     }
     match dead_letters {
         Some(QueueLookup::Found(dead_letters)) => findings.extend(check_retention(work, dead_letters)),
@@ -94,7 +100,7 @@ fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec
                  sqs:GetQueueUrl on it",
                 work.dead_letter_queue().unwrap_or_default()
             );
-            findings.push(PreflightFinding::warning("NoDeadLetterQueue", message));
+            findings.push(PreflightFinding::warning(FindingCode::NoDeadLetterQueue, message));
         }
         // That queue has its own finding.
         Some(QueueLookup::Forbidden) => {}
@@ -129,7 +135,7 @@ fn check_retention(work: &QueueSettings, dead_letters: &QueueSettings) -> Option
         work.name,
         span(source),
     );
-    Some(PreflightFinding::warning("ShortRetention", message))
+    Some(PreflightFinding::warning(FindingCode::ShortRetention, message))
 }
 
 #[cfg(test)]

@@ -10,9 +10,9 @@ mod overflow;
 mod tests;
 
 pub use self::facts::{ReadVhost, ReportedQueue};
-pub use self::overflow::DROPS_HEAD_CHECK;
 use super::model::Policy;
 use super::queue_settings::{LiftingUserPolicy, SHOVEL_REMEDY};
+use crate::finding_code::FindingCode;
 
 /// The lowest limit with which a queue is read. Each read uses one delivery, and shows only afterwards how many were
 /// left. The limit must therefore leave room for many refused reads.
@@ -20,9 +20,6 @@ const MIN_DELIVERY_LIMIT: i64 = 1_000;
 
 /// A limit that no message reaches, even in a loop of redeliveries in its work queue.
 pub const UNREACHABLE_DELIVERY_LIMIT: i64 = 1_000_000_000;
-
-/// The finding that [`DeliveryLimit::lifting_policy`] resolves.
-pub const DELIVERY_LIMIT_CHECK: &str = "OriginDeliveryLimit";
 
 /// The effective settings and the state of a queue, as far as they matter to a read.
 #[derive(Clone, Debug, Default)]
@@ -95,7 +92,7 @@ pub enum RefusalBasis {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadRefusal {
     /// The name of the finding in a plan.
-    pub check: &'static str,
+    pub check: FindingCode,
     pub basis: RefusalBasis,
     /// The cause and the remedy. It has no counts, so that a status with it changes only with the settings.
     pub message: String,
@@ -114,18 +111,18 @@ pub fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<ReadRefusa
              use --allow-unknown-settings, or set deadLetter.allowUnknownSettings in its pipeline",
             queue.unknown.join(", ")
         );
-        refuse("OriginUnknownSettings", Settings, &text);
+        refuse(FindingCode::OriginUnknownSettings, Settings, &text);
     }
     for (check, text) in declaration_dangers(queue) {
         refuse(check, Settings, &text);
     }
     if let Some((basis, text)) = queue.overflow_danger(reader) {
-        refuse(DROPS_HEAD_CHECK, basis, &text);
+        refuse(FindingCode::OriginDropsHead, basis, &text);
     }
     // Last, because its remedy can end with a command.
     let wanted = queue.delivery_limit.as_ref();
     if let Some(text) = wanted.and_then(|limit| limit.danger(queue.delivery_count, reader)) {
-        refuse(DELIVERY_LIMIT_CHECK, Settings, &text);
+        refuse(FindingCode::OriginDeliveryLimit, Settings, &text);
     } else if let Some(reported) = queue.reported_delivery_limit
         && reported < wanted.map_or(UNREACHABLE_DELIVERY_LIMIT, |limit| limit.deliveries)
     {
@@ -135,41 +132,44 @@ pub fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<ReadRefusa
              again, or {SHOVEL_REMEDY}",
             reported.max(0)
         );
-        refuse(DELIVERY_LIMIT_CHECK, Statistics, &text);
+        refuse(FindingCode::OriginDeliveryLimit, Statistics, &text);
     }
     // A reader waits for current statistics only if no setting forbids every read.
-    if refusals.iter().any(|refusal| refusal.basis == Settings && refusal.check != DROPS_HEAD_CHECK) {
+    if refusals
+        .iter()
+        .any(|refusal| refusal.basis == Settings && refusal.check != FindingCode::OriginDropsHead)
+    {
         refusals.retain(|refusal| refusal.basis == Settings);
     }
     refusals
 }
 
 /// The findings for settings that forbid every read, whatever the queue contains.
-fn declaration_dangers(queue: &ReadFacts) -> Vec<(&'static str, String)> {
+fn declaration_dangers(queue: &ReadFacts) -> Vec<(FindingCode, String)> {
     let mut dangers = Vec::new();
     if queue.is_auto_delete {
         let text = format!(
             "is auto-delete, so the end of a read would delete it with all messages: {SHOVEL_REMEDY}. The end of the \
              shovel deletes this queue too, so route new dead letters to the other queue first"
         );
-        dangers.push(("OriginAutoDelete", text));
+        dangers.push((FindingCode::OriginAutoDelete, text));
     }
     if queue.is_exclusive {
         let text = "is exclusive to another connection, and is deleted when that connection closes: only its application \
             can read these messages. For future dead letters, bind a durable queue to the dead-letter exchange";
-        dangers.push(("OriginExclusive", text.to_owned()));
+        dangers.push((FindingCode::OriginExclusive, text.to_owned()));
     }
     if queue.has_single_active_consumer {
         let text = format!(
             "has a single active consumer, behind which a replay would wait forever: stop its consumers, {SHOVEL_REMEDY}"
         );
-        dangers.push(("OriginSingleActiveConsumer", text));
+        dangers.push((FindingCode::OriginSingleActiveConsumer, text));
     }
     if let Some(RequeueDelay { source, remedy }) = &queue.requeue_delay {
         let text = format!(
             "has a delayed retry from {source}, so each read would hide its messages: {remedy}, or {SHOVEL_REMEDY}"
         );
-        dangers.push(("OriginDelayedRetry", text));
+        dangers.push((FindingCode::OriginDelayedRetry, text));
     }
     dangers
 }

@@ -6,8 +6,6 @@
 
 use super::{ReadFacts, ReadVhost, ReaderOptions, RefusalBasis, ReportedQueue};
 
-pub const DROPS_HEAD_CHECK: &str = "OriginDropsHead";
-
 /// A queue is near its limit if it lacks room for this many arrivals, or for a tenth of its limit.
 const MIN_ROOM: i64 = 10;
 

@@ -1,15 +1,14 @@
 //! The sentences with which every command, plan and page reports the routes of a queue.
 
 use super::roles::{QueueRoutes, RouteRole};
+use crate::finding_code::FindingCode;
 
 /// The maximum number of names in a sentence.
 const MAX_NAMES: usize = 8;
 
-pub const RETRY_QUEUE_CHECK: &str = "RetryQueue";
-
 pub struct RouteNote {
     /// The name of its finding in a plan.
-    pub check: &'static str,
+    pub check: FindingCode,
     pub is_warning: bool,
     pub message: String,
 }
@@ -26,21 +25,21 @@ impl QueueRoutes {
             let message = format!(
                 "{queue:?} is a retry queue, not a DLQ: its messages wait for another attempt, and return to {work_queues} when their TTL ends"
             );
-            notes.push(RouteNote { check: RETRY_QUEUE_CHECK, is_warning: true, message });
+            notes.push(RouteNote { check: FindingCode::RetryQueue, is_warning: true, message });
         }
         if !self.copies_in.is_empty() {
             let message = format!(
                 "{queue:?} gets messages that are also copied to {}: replaying each copy delivers the message again, so replay it from one queue only",
                 list_names(&self.copies_in)
             );
-            notes.push(RouteNote { check: "CopiesElsewhere", is_warning: true, message });
+            notes.push(RouteNote { check: FindingCode::CopiesElsewhere, is_warning: true, message });
         }
         if !self.unroutable_of.is_empty() {
             let message = format!(
                 "{queue:?} collects the messages that {} can't route",
                 list_names(&self.unroutable_of)
             );
-            notes.push(RouteNote { check: "CollectsUnroutable", is_warning: false, message });
+            notes.push(RouteNote { check: FindingCode::CollectsUnroutable, is_warning: false, message });
         }
         notes
     }

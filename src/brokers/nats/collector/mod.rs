@@ -34,6 +34,7 @@ use redrive_replay::nats::losses::{
     KeepTerminated, check_size, check_version, loss_findings, weigh_by_losses,
 };
 use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding_code::FindingCode;
 use tokio::sync::{Mutex, Notify};
 
 use self::backlog::check_backlog;
@@ -140,7 +141,9 @@ impl DeadLetterCollector for NatsCollector {
                 {
                     let message =
                         format!("stream {} is kept until the waiting failures are collected", config.name);
-                    comparison.findings.push(PreflightFinding::info("TerminatedMessagesKept", message));
+                    comparison
+                        .findings
+                        .push(PreflightFinding::info(FindingCode::TerminatedMessagesKept, message));
                     continue;
                 }
                 write_change(streams, &mut change, &config).await?;

@@ -7,6 +7,7 @@ use redrive_replay::nats::format::desired::{StreamRole, ledger_subject, lossy_se
 use redrive_replay::nats::format::ledger::CollectorEntry;
 use redrive_replay::nats::format::{ConsumerAckPolicy, ConsumerName, NatsHeaders, NewStreamMessage};
 use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding_code::FindingCode;
 use serde_json::json;
 
 use super::batch::AdvisoryBatch;
@@ -132,7 +133,7 @@ fn find_blocker(name: &ConsumerName, snapshot: &StreamsSnapshot, is_full: bool) 
             format!(". Terminated ones wait in stream {}, whose limits can delete them", recent.config.name)
         });
         return Some(PreflightFinding::error(
-            "DeadLetterQueueFull",
+            FindingCode::DeadLetterQueueFull,
             message + &terminated.unwrap_or_default(),
         ));
     }
@@ -156,7 +157,7 @@ pub(super) fn check_drift(name: &ConsumerName, snapshot: &StreamsSnapshot) -> Op
             config.name,
             settings.join(", ")
         );
-        PreflightFinding::error("DeadLetterQueueDrift", message)
+        PreflightFinding::error(FindingCode::DeadLetterQueueDrift, message)
     })
 }
 

@@ -6,6 +6,7 @@ use redrive_replay::nats::format::desired::{OWNER_KEY, SHARED_OWNER, StreamRole,
 use redrive_replay::nats::format::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
 use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
 use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding_code::FindingCode;
 
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::{NatsClient, NatsError, NatsErrorKind};
@@ -196,6 +197,9 @@ impl StreamsSnapshot {
             None => format!("stream {stream} does not exist"),
             Some(_) => format!("stream {stream} has no consumer {consumer}"),
         };
-        PreflightFinding::error("SourceNotFound", format!("{problem}: create it, or correct the name"))
+        PreflightFinding::error(
+            FindingCode::SourceNotFound,
+            format!("{problem}: create it, or correct the name"),
+        )
     }
 }

@@ -1,8 +1,7 @@
 //! Checks the queues and exchanges that a run touches, for its plan and again before its start.
 
 use futures::future::BoxFuture;
-use redrive_replay::exits::planned::NO_EXCHANGE_CHECK;
-use redrive_replay::exits::{ORIGIN_FILLS_CHECK, ORIGINALS_CHECK, OutgoingMessages, RunDepth};
+use redrive_replay::exits::{OutgoingMessages, RunDepth};
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::exit_findings::exit_findings;
 use redrive_replay::plan::facts::PreflightFacts;
@@ -11,6 +10,7 @@ use redrive_replay::plan::full_queue::{FullQueueRisk, full_queue_risk};
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, object_findings};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::BrokerFacts;
 use redrive_topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
 
@@ -111,10 +111,10 @@ impl<'a> ObjectCheck<'a> {
         let depths = self.reader.depths(exits.counted_queues()).await?;
         let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
         // The queue for the originals has a check of its own, which covers more than its exits.
-        findings.retain(|finding| finding.check != ORIGINALS_CHECK);
+        findings.retain(|finding| finding.check != FindingCode::OriginalsQueue);
         if messages.is_empty() && !messages.has_over_limit {
             // No message can move, but the start would take an unreported missing route for a change.
-            findings.retain(|finding| finding.check == NO_EXCHANGE_CHECK);
+            findings.retain(|finding| finding.check == FindingCode::NoDeadLetterExchange);
         }
         Ok(findings)
     }
@@ -142,7 +142,7 @@ impl PlanCheck for ObjectCheck<'_> {
             if selected.is_some() || !outgoing.is_empty() {
                 exits = self.exit_findings(outgoing).await?;
             }
-            let has_route_back = exits.iter().any(|exit| exit.check == ORIGIN_FILLS_CHECK);
+            let has_route_back = exits.iter().any(|exit| exit.check == FindingCode::OriginFills);
             if let Some(selected) = selected
                 && let Some(risk) = self.full_queue_risk(has_route_back)
             {
@@ -155,7 +155,7 @@ impl PlanCheck for ObjectCheck<'_> {
                 && needs_routing_keys(self.settings, self.reader).await?
             {
                 let message = format!("a message that fails again would be dropped, because {problem}");
-                exits.push(PreflightFinding::error("FailuresDropped", message));
+                exits.push(PreflightFinding::error(FindingCode::FailuresDropped, message));
             }
             Ok(PlanFindings {
                 hashed: self.object_findings(exits),

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use redrive_replay::exits::{ORIGIN_FILLS_CHECK, OutgoingMessages, RunDepth};
+use redrive_replay::exits::{OutgoingMessages, RunDepth};
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::facts::QueueKind;
 use redrive_replay::plan::full_queue::is_safe_from_head;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_topology::finding_code::FindingCode;
 
 use super::exit_check::ExitCheck;
 use super::plan_check::{ObjectCheck, needs_routing_keys};
@@ -61,7 +62,7 @@ impl AmqpTransfer {
         // The exits that depend on a message are checked when it is read.
         let exits = check.watch_target(OutgoingMessages::default()).await?.map(ExitCheck::new);
         let has_route_back = exits.as_ref().is_some_and(|check| {
-            check.watch.current().exits.iter().any(|exit| exit.check == ORIGIN_FILLS_CHECK)
+            check.watch.current().exits.iter().any(|exit| exit.check == FindingCode::OriginFills)
         });
         let facts = TransferFacts {
             subject_finding: None,

@@ -4,8 +4,9 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
 use kube::ResourceExt;
-use redrive_replay::plan::preflight::{EDIT_CHECK, NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
+use redrive_replay::plan::preflight::STAYING_FINDINGS;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use super::super::approval::{self, Allowance, ApprovalState};
 use super::super::conditions::ReplayConditionUpdate;
@@ -234,7 +235,7 @@ pub(super) fn end_if_plan_decides(
         replay,
         words,
     );
-    end((ReplayReason::Completed, with_finding(&text, replay, SCAN_LIMIT_CHECK)))
+    end((ReplayReason::Completed, with_finding(&text, replay, FindingCode::ScanLimit)))
 }
 
 /// A replay does not end before `spec.notBefore`, as messages may arrive until then.
@@ -248,23 +249,24 @@ pub(super) fn end_if_nothing_is_selected(
     if plan.matching > 0 || time_until_start(facts).is_some() {
         return Continue(());
     }
-    if let Some(finding) = replay.finding(SCAN_LIMIT_CHECK) {
+    if let Some(finding) = replay.finding(FindingCode::ScanLimit) {
         return end((
             ReplayReason::ScanLimitReached,
             format!("no {} was selected, but {finding}", words.message),
         ));
     }
     // The selected messages may be those that another reader hides.
-    if let Some(finding) = replay.finding(plan::INCOMPLETE_READ_CHECK).filter(|_| facts.has_leased_reads()) {
+    if let Some(finding) = replay.finding(FindingCode::ReadIncomplete).filter(|_| facts.has_leased_reads()) {
         return end((
             ReplayReason::PreflightFailed,
             format!("no {} was selected, but {finding}", words.message),
         ));
     }
-    let mistake = replay.finding(NO_SUCH_MESSAGE_CHECK).or_else(|| replay.finding(EDIT_CHECK));
+    let mistake =
+        replay.finding(FindingCode::NoSuchMessage).or_else(|| replay.finding(FindingCode::EditNotApplicable));
     end_if(mistake.map(|finding| (ReplayReason::PreflightFailed, finding)))?;
     let text = describe_empty_selection(replay, pipeline, plan);
-    let text = STAYING_CHECKS.iter().fold(text, |text, check| with_finding(&text, replay, check));
+    let text = STAYING_FINDINGS.iter().fold(text, |text, check| with_finding(&text, replay, *check));
     end((ReplayReason::Completed, text))
 }
 
@@ -296,7 +298,7 @@ fn end_if_unverifiable(facts: &ReplayFacts, pipeline: &RetryPipeline, state: &Ap
     end_if(text.map(|text| (ReplayReason::ApprovalUnverifiable, text)))
 }
 
-fn with_finding(text: &str, replay: &DlqReplay, check: &str) -> String {
+fn with_finding(text: &str, replay: &DlqReplay, check: FindingCode) -> String {
     replay.finding(check).map_or_else(|| text.to_owned(), |finding| format!("{text}; {finding}"))
 }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use redrive_topology::desired::QueuePurpose;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::rights::UsedName;
 
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
@@ -16,13 +17,13 @@ use crate::resources::{RecordedLedger, RetryPipelineSpec};
 const COUNT_TIME: Duration = Duration::from_secs(10);
 
 /// The checks that make a dead-letter topic unhealthy, the most urgent first.
-const TOPIC_PROBLEMS: [(&str, PipelineReason); 6] = [
-    ("DeadLetterTopicMissing", PipelineReason::TopicNotFound),
-    ("DeadLetterTopicCompacted", PipelineReason::TopicCompacted),
-    ("DeadLettersExpiring", PipelineReason::RecordsExpiring),
-    ("ConsumerGroupMissing", PipelineReason::GroupNotFound),
-    ("DeadLetterTopicTooSmall", PipelineReason::TopicTooSmall),
-    ("DeadLetterTopicLimited", PipelineReason::TopicSizeLimited),
+const TOPIC_PROBLEMS: [(FindingCode, PipelineReason); 6] = [
+    (FindingCode::DeadLetterTopicMissing, PipelineReason::TopicNotFound),
+    (FindingCode::DeadLetterTopicCompacted, PipelineReason::TopicCompacted),
+    (FindingCode::DeadLettersExpiring, PipelineReason::RecordsExpiring),
+    (FindingCode::ConsumerGroupMissing, PipelineReason::GroupNotFound),
+    (FindingCode::DeadLetterTopicTooSmall, PipelineReason::TopicTooSmall),
+    (FindingCode::DeadLetterTopicLimited, PipelineReason::TopicSizeLimited),
 ];
 
 /// `recorded` is the ledger of earlier polls, and receives that of this poll.
@@ -35,7 +36,7 @@ pub(super) async fn poll(
 ) -> Result<PollResult, BrokerError> {
     let dead_letter_topic = spec.dead_letter_name();
     let findings = topics.check_dead_letters(&dead_letter_topic, Some(&spec.source.queue.name)).await?;
-    let unreadable = findings.iter().find(|finding| finding.check == "DeadLetterTopicForbidden");
+    let unreadable = findings.iter().find(|finding| finding.check == FindingCode::DeadLetterTopicForbidden);
     let blocker = if let Some(finding) = unreadable {
         Some(PollBlocker::UnreadableTopic(finding.message.clone()))
     } else if let Some(topic) = find_missing_topic(broker, spec).await? {

@@ -1,8 +1,8 @@
 //! The conditions and counts of a pipeline with a collector. Pure.
 
 use redrive_replay::count::Count;
-use redrive_replay::nats::backlog::BACKLOG_CHECK;
 use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding_code::FindingCode;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
 use super::super::state::DetectedDrift;
@@ -17,19 +17,19 @@ use crate::resources::{Broker, CollectorStatus, DriftAction};
 const MAX_SEQUENCES: usize = 10;
 
 /// The checks that make a dead-letter queue unhealthy, the most urgent first.
-const STREAM_PROBLEMS: [(&str, PipelineReason); 5] = [
-    ("TerminatedMessagesLost", PipelineReason::TerminatedMessagesLost),
-    ("RepublishMissing", PipelineReason::TerminatedMessagesLost),
-    (BACKLOG_CHECK, PipelineReason::TerminatedMessagesLost),
-    ("UnlimitedDeliveries", PipelineReason::UnlimitedDeliveries),
-    ("ShortBackOff", PipelineReason::ShortBackOff),
+const STREAM_PROBLEMS: [(FindingCode, PipelineReason); 5] = [
+    (FindingCode::TerminatedMessagesLost, PipelineReason::TerminatedMessagesLost),
+    (FindingCode::RepublishMissing, PipelineReason::TerminatedMessagesLost),
+    (FindingCode::BacklogOutrunsCopies, PipelineReason::TerminatedMessagesLost),
+    (FindingCode::UnlimitedDeliveries, PipelineReason::UnlimitedDeliveries),
+    (FindingCode::ShortBackOff, PipelineReason::ShortBackOff),
 ];
 
 /// The blockers whose reason is not `Blocked`, the most urgent first.
-const BLOCKER_REASONS: [(&str, PipelineReason); 3] = [
-    ("NotOwned", PipelineReason::Conflict),
-    ("SourceNotFound", PipelineReason::ConsumerNotFound),
-    ("ImmutableSetting", PipelineReason::ArgumentMismatch),
+const BLOCKER_REASONS: [(FindingCode, PipelineReason); 3] = [
+    (FindingCode::NotOwned, PipelineReason::Conflict),
+    (FindingCode::SourceNotFound, PipelineReason::ConsumerNotFound),
+    (FindingCode::ImmutableSetting, PipelineReason::ArgumentMismatch),
 ];
 
 const LOST_ADVISORIES: &str =
@@ -169,7 +169,10 @@ mod tests {
         let nats =
             serde_json::json!({"nats": {"secretRef": {"name": "nats"}, "stream": "S", "consumer": "c"}});
         let broker = serde_json::from_value(nats).unwrap();
-        let health = check_losses(&broker, &[PreflightFinding::warning(BACKLOG_CHECK, String::new())]);
+        let health = check_losses(
+            &broker,
+            &[PreflightFinding::warning(FindingCode::BacklogOutrunsCopies, String::new())],
+        );
         assert_eq!(format!("{} {}", health.status, health.reason), "False TerminatedMessagesLost");
     }
 

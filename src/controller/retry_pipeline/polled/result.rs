@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_topology::desired::QueuePurpose;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::Totals;
 use redrive_topology::rights::UsedName;
 
@@ -81,7 +82,7 @@ impl PollBlocker {
 /// `problems` are the checks that make the condition False, the most urgent first. Any other warning makes it Unknown.
 pub(super) fn to_health(
     broker: &Broker,
-    problems: &[(&str, PipelineReason)],
+    problems: &[(FindingCode, PipelineReason)],
     findings: &[PreflightFinding],
 ) -> ConditionUpdate {
     let condition = broker.health_condition();

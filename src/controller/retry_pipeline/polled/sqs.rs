@@ -4,6 +4,7 @@ use redrive_replay::sqs::checks::check_source;
 use redrive_replay::sqs::format::function_name;
 use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use redrive_topology::desired::QueuePurpose;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::rights::UsedName;
 
 use super::super::conditions::{ConditionUpdate, update};
@@ -16,10 +17,10 @@ use crate::resources::conditions::PipelineReason;
 const VERIFIED: &str = "the dead-letter queue exists, and is safe to read";
 
 /// The checks that make a dead-letter queue unhealthy, the most urgent first.
-const QUEUE_PROBLEMS: [(&str, PipelineReason); 3] = [
-    ("NoDeadLetterQueue", PipelineReason::RedrivePolicyMissing),
-    ("ShortRetention", PipelineReason::RetentionTooShort),
-    ("SingleReceive", PipelineReason::NoRetries),
+const QUEUE_PROBLEMS: [(FindingCode, PipelineReason); 3] = [
+    (FindingCode::NoDeadLetterQueue, PipelineReason::RedrivePolicyMissing),
+    (FindingCode::ShortRetention, PipelineReason::RetentionTooShort),
+    (FindingCode::SingleReceive, PipelineReason::NoRetries),
 ];
 
 /// The plan of a replay checks functions, further targets and the queue for originals.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use redrive_replay::plan::preflight::NO_CONSUMER_CHECK;
 use redrive_replay::results::replay_guard::{GuardCheck, ReplayGuard};
 use redrive_replay::results::returns::ReturnObservation;
+use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -29,7 +29,8 @@ impl JointPlan {
     /// Rounds and a slow start give each consumer its own pace. On a leased queue, each part needs its own test.
     pub(super) fn can_join(&self) -> bool {
         let WorkerPlan { run, shown, .. } = &self.plan;
-        let waits_for_consumer = run.guard.require_consumers && shown.finding(NO_CONSUMER_CHECK).is_some();
+        let waits_for_consumer =
+            run.guard.require_consumers && shown.finding(FindingCode::TargetNoConsumers).is_some();
         self.plan.is_intact()
             && !run.is_adaptive
             && run.pace.ramp.is_none()

@@ -15,8 +15,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::plan::preflight::SCAN_LIMIT_CHECK;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use tokio::time::Instant;
 
 use self::member::JointMember;
@@ -77,7 +77,7 @@ impl JointRun {
         self.members.retain(|_, member| member.has_begun());
         self.members.values().for_each(JointMember::wait_for_turn);
         let Some(first) = self.members.values().next() else { return };
-        let ended = match first.worker.task.plan.shown.finding(SCAN_LIMIT_CHECK) {
+        let ended = match first.worker.task.plan.shown.finding(FindingCode::ScanLimit) {
             Some(_) => ReplayOutcome::ScanLimitReached,
             None => ReplayOutcome::Completed,
         };

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::facts::{TopicFacts, TopicSettings};
 use crate::exits::describe_time;
 use crate::kafka::record::DEFAULT_RECORD_LIMIT;
@@ -15,19 +17,19 @@ const EXPIRY_DIVISOR: u32 = 5;
 
 pub fn missing_topic_finding(topic: &str) -> PreflightFinding {
     let message = format!("there is no dead-letter topic {topic:?}: create it, or correct its name");
-    PreflightFinding::error("DeadLetterTopicMissing", message)
+    PreflightFinding::error(FindingCode::DeadLetterTopicMissing, message)
 }
 
 pub fn unreadable_topic_finding(topic: &str) -> PreflightFinding {
     let message = format!("the user may not read {topic:?}: grant the ACL Read on that topic");
-    PreflightFinding::error("DeadLetterTopicForbidden", message)
+    PreflightFinding::error(FindingCode::DeadLetterTopicForbidden, message)
 }
 
 pub fn unknown_expiry_finding(topic: &str) -> PreflightFinding {
     let message = format!(
         "it is unknown whether records of {topic:?} expire soon: its oldest dead letters were not found in time"
     );
-    PreflightFinding::warning("DeadLetterTopicUnknown", message)
+    PreflightFinding::warning(FindingCode::DeadLetterTopicUnknown, message)
 }
 
 /// A mistyped group hides the dead letters of the real one. `watched` is the group whose lag counts, if it is known.
@@ -36,12 +38,12 @@ pub fn check_own_group(own: &str, watched: Option<&str>, work_topic: &str) -> Op
         let message = format!(
             "it is unknown whether the consumer group {own:?} reads {work_topic:?}: check its name, and grant the ACL Describe on that group"
         );
-        return Some(PreflightFinding::warning("ConsumerGroupUnknown", message));
+        return Some(PreflightFinding::warning(FindingCode::ConsumerGroupUnknown, message));
     };
     let message = format!(
         "the consumer group {own:?} has no members and no offsets on {work_topic:?}, and dead letters of other groups are not counted: start the consumer, or correct the group's name"
     );
-    (watched != own).then(|| PreflightFinding::warning("ConsumerGroupMissing", message))
+    (watched != own).then(|| PreflightFinding::warning(FindingCode::ConsumerGroupMissing, message))
 }
 
 /// The most severe findings first. `oldest_age` is that of the oldest record that was neither replayed nor discarded.
@@ -61,7 +63,7 @@ pub fn check_dead_letter_topic(
         let message = format!(
             "it is unknown whether {name:?} is compacted, is too small or expires records: grant the ACL DescribeConfigs on that topic"
         );
-        findings.push(PreflightFinding::warning("DeadLetterTopicUnknown", message));
+        findings.push(PreflightFinding::warning(FindingCode::DeadLetterTopicUnknown, message));
     }
     if let Some(work_topic) = work_topic {
         findings.extend(compare_size(topic, work_topic));
@@ -77,13 +79,13 @@ fn check_cleanup(name: &str, settings: TopicSettings, oldest_age: Option<Duratio
         let message = format!(
             "the broker does not report the {setting} of {name:?}: check it with your provider's tools"
         );
-        findings.push(PreflightFinding::warning("DeadLetterTopicUnknown", message));
+        findings.push(PreflightFinding::warning(FindingCode::DeadLetterTopicUnknown, message));
     }
     if settings.is_compacted {
         let message = format!(
             "{name:?} is compacted, so it keeps only the last dead letter of each key, and refuses those without a key: set its cleanup.policy to delete"
         );
-        findings.push(PreflightFinding::error("DeadLetterTopicCompacted", message));
+        findings.push(PreflightFinding::error(FindingCode::DeadLetterTopicCompacted, message));
     }
     if let Some(retention) = settings.retention
         && oldest_age.is_some_and(|age| age >= retention - retention / EXPIRY_DIVISOR)
@@ -93,13 +95,13 @@ fn check_cleanup(name: &str, settings: TopicSettings, oldest_age: Option<Duratio
             describe_time(retention),
             describe_time(retention / EXPIRY_DIVISOR)
         );
-        findings.push(PreflightFinding::warning("DeadLettersExpiring", message));
+        findings.push(PreflightFinding::warning(FindingCode::DeadLettersExpiring, message));
     }
     if let Some(bytes) = settings.retention_bytes {
         let message = format!(
             "{name:?} deletes its oldest dead letters when a partition exceeds {bytes} bytes: set its retention.bytes to -1"
         );
-        findings.push(PreflightFinding::warning("DeadLetterTopicLimited", message));
+        findings.push(PreflightFinding::warning(FindingCode::DeadLetterTopicLimited, message));
     }
     findings
 }
@@ -111,7 +113,7 @@ fn compare_size(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<Preflight
             "it is unknown whether {:?} is large enough for the records of {1:?}: grant the ACL DescribeConfigs on {1:?}",
             topic.name, work_topic.name
         );
-        return Some(PreflightFinding::warning("DeadLetterTopicUnknown", message));
+        return Some(PreflightFinding::warning(FindingCode::DeadLetterTopicUnknown, message));
     };
     let needed = work_settings.max_message_bytes? + FAILURE_HEADERS_ROOM;
     let message = format!(
@@ -121,8 +123,8 @@ fn compare_size(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<Preflight
     // A team whose records come near the default has raised it.
     let has_defaults = limit == DEFAULT_RECORD_LIMIT as u64 && work_settings.max_message_bytes == Some(limit);
     (limit < needed).then(|| match has_defaults {
-        true => PreflightFinding::info("DeadLetterTopicSize", message),
-        false => PreflightFinding::warning("DeadLetterTopicTooSmall", message),
+        true => PreflightFinding::info(FindingCode::DeadLetterTopicSize, message),
+        false => PreflightFinding::warning(FindingCode::DeadLetterTopicTooSmall, message),
     })
 }
 
@@ -135,7 +137,7 @@ fn compare_retention(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<Pref
         work_topic.name
     );
     let is_shorter = work_topic.settings?.retention.is_none_or(|other| retention < other);
-    is_shorter.then(|| PreflightFinding::info("DeadLetterTopicRetention", message))
+    is_shorter.then(|| PreflightFinding::info(FindingCode::DeadLetterTopicRetention, message))
 }
 
 fn compare_partitions(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<PreflightFinding> {
@@ -144,5 +146,5 @@ fn compare_partitions(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<Pre
         topic.name, work_topic.name, topic.partitions, work_topic.partitions
     );
     (topic.partitions < work_topic.partitions)
-        .then(|| PreflightFinding::info("DeadLetterTopicPartitions", message))
+        .then(|| PreflightFinding::info(FindingCode::DeadLetterTopicPartitions, message))
 }

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding_code::FindingCode;
+
 use crate::plan::preflight::PreflightFinding;
 
 pub const MIN_IN_SYNC_CONFIG: &str = "min.insync.replicas";
@@ -53,7 +55,7 @@ impl TopicDurability {
              brokers that are down",
             self.topic
         );
-        Some(PreflightFinding::error("TooFewReplicasInSync", message))
+        Some(PreflightFinding::error(FindingCode::TooFewReplicasInSync, message))
     }
 
     /// Whether this topic of Redrive is less durable than a dead-letter topic, or has lost too many replicas for a write.
@@ -80,7 +82,7 @@ impl TopicDurability {
                 "{own:?} is less durable than the dead-letter topic {other:?}: {}",
                 remedies.join(", and ")
             );
-            return Some(PreflightFinding::warning("TopicLessDurable", message));
+            return Some(PreflightFinding::warning(FindingCode::TopicLessDurable, message));
         }
         let message = format!(
             "it is unknown whether {own:?} has the {MIN_IN_SYNC_CONFIG} of {other:?}: grant the ACL DescribeConfigs on \
@@ -88,7 +90,7 @@ impl TopicDurability {
         );
         let could_be_lower =
             dead_letters.min_in_sync.unwrap_or(dead_letters.replicas) > self.min_in_sync.unwrap_or(1);
-        could_be_lower.then(|| PreflightFinding::warning("DurabilityUnknown", message))
+        could_be_lower.then(|| PreflightFinding::warning(FindingCode::DurabilityUnknown, message))
     }
 
     /// As [`Self::compare`], for a topic that serves all dead-letter topics. The user may not see each of them.
@@ -101,10 +103,10 @@ impl TopicDurability {
                 "{:?} has fewer than {USUAL_REPLICAS} replicas, and its user sees no dead-letter topic to compare it with",
                 self.topic
             );
-            return Some(PreflightFinding::warning("DurabilityUnknown", message));
+            return Some(PreflightFinding::warning(FindingCode::DurabilityUnknown, message));
         }
         let findings = visible.iter().filter_map(|dead_letters| self.compare(dead_letters));
-        findings.min_by_key(|finding| finding.check.ends_with("Unknown"))
+        findings.min_by_key(|finding| finding.is_inconclusive())
     }
 }
 

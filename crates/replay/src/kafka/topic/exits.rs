@@ -1,28 +1,31 @@
 //! The ways in which a topic refuses or loses the records of a replay or a restore.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::facts::{TopicFacts, TopicLookup, TopicSettings};
 use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetUse};
-use crate::plan::preflight::SETTINGS_UNKNOWN_CHECK;
 
 pub fn list_topic_exits(name: &str, topic: &TopicLookup, query: &ExitQuery) -> Vec<TargetExit> {
     let builder = ExitBuilder::new("topic", name, query, Capabilities::KAFKA.words);
     let grant_write = "grant the ACL Write on that topic";
     let exit = match topic {
         TopicLookup::Missing => {
-            builder.refuse("TargetMissing", "does not exist", "create it, or name another topic")
+            builder.refuse(FindingCode::TargetMissing, "does not exist", "create it, or name another topic")
         }
-        TopicLookup::Hidden => {
-            builder.refuse("TargetForbidden", "does not exist, or the user has no ACL on it", grant_write)
-        }
+        TopicLookup::Hidden => builder.refuse(
+            FindingCode::TargetForbidden,
+            "does not exist, or the user has no ACL on it",
+            grant_write,
+        ),
         TopicLookup::Found(TopicFacts { may_write: false, .. }) => {
-            builder.refuse("TargetForbidden", "takes no records from this user", grant_write)
+            builder.refuse(FindingCode::TargetForbidden, "takes no records from this user", grant_write)
         }
         TopicLookup::Found(TopicFacts { settings: Some(settings), .. }) => {
             return check_settings(&builder, *settings);
         }
         TopicLookup::Found(_) => builder.warn(
-            SETTINGS_UNKNOWN_CHECK,
+            FindingCode::TargetSettingsUnknown,
             "has unknown settings, and if it is compacted, an old record replaces the newer value of its key",
             "grant the ACL DescribeConfigs on that topic, which Write does not include",
         ),
@@ -58,11 +61,15 @@ fn check_settings(builder: &ExitBuilder<'_>, settings: TopicSettings) -> Vec<Tar
     let mut exits = Vec::new();
     if let Some(setting) = settings.unreported {
         let cause = format!("does not report its {setting}");
-        exits.push(builder.warn(SETTINGS_UNKNOWN_CHECK, &cause, "check it with your provider's tools"));
+        exits.push(builder.warn(
+            FindingCode::TargetSettingsUnknown,
+            &cause,
+            "check it with your provider's tools",
+        ));
     }
     if settings.is_compacted {
         let exit = builder.refuse(
-            "TargetCompacted",
+            FindingCode::TargetCompacted,
             "is compacted, so an old record would replace the newer value of its key",
             "use a topic that is not compacted, such as a retry topic",
         );
@@ -79,13 +86,18 @@ fn check_settings(builder: &ExitBuilder<'_>, settings: TopicSettings) -> Vec<Tar
             format!("deletes its oldest records when a partition exceeds {bytes} bytes, even unread ones");
         exits.push(match builder.query.target_use {
             TargetUse::Storage => {
-                let exit = builder.refuse("TargetDropsHead", &cause, "set its retention.bytes to -1");
+                let exit =
+                    builder.refuse(FindingCode::TargetDropsHead, &cause, "set its retention.bytes to -1");
                 builder.unless_accepted(exit, ExitKind::Overflow)
             }
             // The oldest records of a work topic are usually consumed.
             TargetUse::Consumption => TargetExit {
                 kind: ExitKind::Overflow,
-                ..builder.warn("TargetDropsHead", &cause, "keep the rate below that of its consumers")
+                ..builder.warn(
+                    FindingCode::TargetDropsHead,
+                    &cause,
+                    "keep the rate below that of its consumers",
+                )
             },
         });
     }

@@ -1,13 +1,12 @@
 //! A plan's findings about the readers and the partitions of its target.
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::facts::TopicFacts;
 use super::groups::{ReadingGroup, ReadingGroups, is_same_group};
 use crate::kafka::outgoing::OutgoingRecords;
-use crate::plan::preflight::{
-    FANOUT_CHECK, GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,
-};
+use crate::plan::preflight::PreflightFinding;
 use crate::plan::settings::RunSettings;
 use crate::settings::setting_names::{NamedSetting, SettingNames};
 
@@ -113,7 +112,7 @@ impl TopicTarget {
                 settings.unreported?
             ),
         };
-        self.request.is_automatic.then(|| PreflightFinding::error("TargetForbidden", message))
+        self.request.is_automatic.then(|| PreflightFinding::error(FindingCode::TargetForbidden, message))
     }
 
     fn check_fanout(&self) -> Option<PreflightFinding> {
@@ -123,15 +122,18 @@ impl TopicTarget {
         let reached = format!("{count} consumer groups read {name:?} ({})", self.readers.describe());
         Some(match count {
             0 => return None,
-            1 => PreflightFinding::info("TargetGroup", format!("the consumer group {groups} reads {name:?}")),
+            1 => PreflightFinding::info(
+                FindingCode::TargetGroup,
+                format!("the consumer group {groups} reads {name:?}"),
+            ),
             _ if self.request.allows_fanout => PreflightFinding::info(
-                FANOUT_CHECK,
+                FindingCode::TargetFanout,
                 format!("{reached}, and each gets every replayed record"),
             ),
             _ => {
                 let remedy = self.request.fanout_remedy();
                 let message = format!("{reached}, and each would get the records again: {remedy}");
-                PreflightFinding::error(FANOUT_CHECK, message)
+                PreflightFinding::error(FindingCode::TargetFanout, message)
             }
         })
     }
@@ -148,9 +150,9 @@ impl TopicTarget {
         // A replay topic belongs to one group by the pipeline's own statement.
         if self.request.is_automatic && *name == self.request.work_topic {
             let message = format!("{message}, or {}", self.request.fanout_remedy());
-            return Some(PreflightFinding::error(GROUPS_UNKNOWN_CHECK, message));
+            return Some(PreflightFinding::error(FindingCode::TargetGroupsUnknown, message));
         }
-        Some(PreflightFinding::warning(GROUPS_UNKNOWN_CHECK, message))
+        Some(PreflightFinding::warning(FindingCode::TargetGroupsUnknown, message))
     }
 
     /// Groups that share a dead-letter topic each write their own copy of a record.
@@ -169,12 +171,12 @@ impl TopicTarget {
         );
         if records.copies.has_repeats {
             let message = format!("{mixed}, and can get the same record twice: {select}");
-            return Some(PreflightFinding::error("SeveralGroups", message));
+            return Some(PreflightFinding::error(FindingCode::SeveralGroups, message));
         }
         Some(match self.request.allows_fanout {
-            true => PreflightFinding::warning("SeveralGroups", format!("{mixed}: {select}")),
+            true => PreflightFinding::warning(FindingCode::SeveralGroups, format!("{mixed}: {select}")),
             false => PreflightFinding::error(
-                "SeveralGroups",
+                FindingCode::SeveralGroups,
                 format!("{mixed}: {}", self.request.or_allow_fanout(select)),
             ),
         })
@@ -199,9 +201,12 @@ impl TopicTarget {
         let is_work_topic = records.returns_to_work_topic || has_pipeline && *name == self.request.work_topic;
         if is_work_topic && !self.request.allows_fanout {
             let remedy = self.request.or_allow_fanout("start that group");
-            return Some(PreflightFinding::error("TargetOtherGroup", format!("{problem}: {remedy}")));
+            return Some(PreflightFinding::error(
+                FindingCode::TargetOtherGroup,
+                format!("{problem}: {remedy}"),
+            ));
         }
-        Some(PreflightFinding::warning("TargetOtherGroup", problem))
+        Some(PreflightFinding::warning(FindingCode::TargetOtherGroup, problem))
     }
 
     fn followed_group(&self, records: &OutgoingRecords) -> Option<ReadingGroup> {
@@ -219,7 +224,7 @@ impl TopicTarget {
                 let message = format!(
                     "the consumers of {name:?} can't be counted, so the replay does not wait for one"
                 );
-                Some(PreflightFinding::info("ConsumersUncounted", message))
+                Some(PreflightFinding::info(FindingCode::ConsumersUncounted, message))
             }
             Some(0) if self.request.requires_consumers => {
                 let of_group = group
@@ -230,13 +235,13 @@ impl TopicTarget {
                     "{name:?} has no running consumer{of_group}: the replay waits for one, so start one, or use {}",
                     self.request.names.without_consumers()
                 );
-                Some(PreflightFinding::warning(NO_CONSUMER_CHECK, message))
+                Some(PreflightFinding::warning(FindingCode::TargetNoConsumers, message))
             }
             Some(0) if self.readers.groups.is_empty() => {
                 let message = format!(
                     "no consumer group has read {name:?}, and a new group skips the replayed records: start it first, or with auto.offset.reset=earliest"
                 );
-                Some(PreflightFinding::warning("TargetUnread", message))
+                Some(PreflightFinding::warning(FindingCode::TargetUnread, message))
             }
             _ => {
                 let is_at_risk = |group: &ReadingGroup| {
@@ -246,7 +251,7 @@ impl TopicTarget {
                     "the group {:?} has no commit in some partitions of {name:?}, and can skip the replayed records there: start its next consumer with auto.offset.reset=earliest",
                     group.filter(is_at_risk)?.name
                 );
-                Some(PreflightFinding::warning("TargetUnread", message))
+                Some(PreflightFinding::warning(FindingCode::TargetUnread, message))
             }
         }
     }
@@ -258,11 +263,11 @@ impl TopicTarget {
         let Some(group) = self.followed_group(records) else {
             let message =
                 format!("{setting} needs the lag of {name:?}: grant the ACL Describe on its consumer group");
-            return Some(PreflightFinding::error("TargetDepth", message));
+            return Some(PreflightFinding::error(FindingCode::TargetDepth, message));
         };
         let message =
             format!("the lag of {name:?} is above {setting} ({limit}): the replay waits until it is lower");
-        (group.position.lag > limit).then(|| PreflightFinding::warning("TargetDepth", message))
+        (group.position.lag > limit).then(|| PreflightFinding::warning(FindingCode::TargetDepth, message))
     }
 
     fn check_partitions(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
@@ -271,7 +276,8 @@ impl TopicTarget {
         let message = format!(
             "the partition of some records in {name:?} is unknown, so Redrive places their keys as Java's producer does: if the topic's producers use another partitioner, as librdkafka does by default, two consumers can work on one key at the same time. If a header has the partition, name it in frameworkHeaders.partition"
         );
-        (is_unplaced && *partitions > 1).then(|| PreflightFinding::warning(PARTITION_UNKNOWN_CHECK, message))
+        (is_unplaced && *partitions > 1)
+            .then(|| PreflightFinding::warning(FindingCode::PartitionUnknown, message))
     }
 
     fn check_moved_keys(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
@@ -280,7 +286,7 @@ impl TopicTarget {
             "records return to the partitions in which they have failed, but no common partitioner puts their keys there among the {partitions} partitions of {name:?}: if partitions were added, two consumers can work on one key at the same time"
         );
         (records.returns_to_work_topic && *partitions > 1 && !records.placed_keys.fit(*partitions))
-            .then(|| PreflightFinding::warning("KeysMoved", message))
+            .then(|| PreflightFinding::warning(FindingCode::KeysMoved, message))
     }
 
     fn check_size(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
@@ -289,12 +295,12 @@ impl TopicTarget {
             "some records are too large for {:?}, and stay: raise its max.message.bytes from {limit} to {}",
             self.topic.name, records.largest
         );
-        (records.largest > limit).then(|| PreflightFinding::warning("RecordsTooLarge", message))
+        (records.largest > limit).then(|| PreflightFinding::warning(FindingCode::RecordsTooLarge, message))
     }
 
     fn check_order(records: &OutgoingRecords) -> Option<PreflightFinding> {
         let message = "replayed records can overwrite newer data with their key";
         let has_keys = records.has_key_without_partition || records.highest_partition.is_some();
-        has_keys.then(|| PreflightFinding::warning("KeyOrder", message.to_owned()))
+        has_keys.then(|| PreflightFinding::warning(FindingCode::KeyOrder, message.to_owned()))
     }
 }

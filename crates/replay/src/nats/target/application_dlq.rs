@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::findings::ConsumerRequest;
 use super::room::STORAGE_OVERHEAD;
 use super::{ConsumerTarget, to_limit};
@@ -72,7 +74,7 @@ impl ConsumerTarget {
             "deletes its oldest dead letters when it is full, and has room for {room} of the {needed} that can fail again"
         );
         let exit = builder.refuse(
-            "TargetDropsHead",
+            FindingCode::TargetDropsHead,
             &cause,
             &format!("raise its {setting}, or replay fewer at a time"),
         );
@@ -93,8 +95,11 @@ impl ConsumerTarget {
             jiff::Timestamp::UNIX_EPOCH.checked_add(Duration::from_secs(end.div_ceil(1_000_000_000))).ok()?;
         let builder = ExitBuilder::new("stream", &dlq.config.name, query, WORDS);
         let cause = format!("drops a second failure with the same Nats-Msg-Id until {until}");
-        let exit =
-            builder.refuse("FailuresDropped", &cause, "select older messages, or lower its duplicate_window");
+        let exit = builder.refuse(
+            FindingCode::FailuresDropped,
+            &cause,
+            "select older messages, or lower its duplicate_window",
+        );
         Some((
             builder.unless_accepted(exit, ExitKind::Rejection),
             Duration::from_nanos(end - self.stream.ts.0),
@@ -130,12 +135,12 @@ impl ConsumerTarget {
             let cause = format!(
                 "keeps only one failure for each Nats-Msg-Id, and only {MAX_KEYS} ids were checked for repeats"
             );
-            let exit = builder.warn("FailuresDropped", &cause, "select fewer messages");
+            let exit = builder.warn(FindingCode::FailuresDropped, &cause, "select fewer messages");
             return subjects.ids.is_partial.then_some(exit);
         }
         let cause = "has selected messages with the same Nats-Msg-Id, and keeps only one if they fail again";
         let exit = builder.refuse(
-            "FailuresDropped",
+            FindingCode::FailuresDropped,
             cause,
             "replay them separately, each after the first has succeeded",
         );

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 use serde_json::Value;
 
@@ -64,13 +65,17 @@ impl ConsumerTarget {
         let mut exits = Vec::new();
         if !self.keeps_subjects_of(first) {
             exits.push(builder.refuse(
-                "TargetUnroutable",
+                FindingCode::TargetUnroutable,
                 "no longer gets all subjects that the replay has checked",
                 "restore its filter, its stream's subjects and the replaySubject, or make a new replay",
             ));
         }
         if self.context.uncollected.is_ok() && self.context.uncollected != first.context.uncollected {
-            exits.push(builder.warn("FailuresUnknown", "has failed messages that were not collected", ""));
+            exits.push(builder.warn(
+                FindingCode::FailuresUnknown,
+                "has failed messages that were not collected",
+                "",
+            ));
         }
         exits
     }
@@ -93,17 +98,25 @@ impl ConsumerTarget {
         let config = &self.consumer.config;
         if config.ack_policy != ConsumerAckPolicy::Explicit {
             let cause = "does not acknowledge single messages, so one that fails again is lost";
-            return Some(builder.refuse("TargetAckPolicy", cause, "recreate it with ack_policy explicit"));
+            return Some(builder.refuse(
+                FindingCode::TargetAckPolicy,
+                cause,
+                "recreate it with ack_policy explicit",
+            ));
         }
         if config.other.get("opt_start_seq").and_then(Value::as_u64)
             > self.stream.state.last_seq.checked_add(1)
         {
             let cause = "starts beyond the end of its stream, and would skip the messages";
-            return Some(builder.refuse("TargetUnroutable", cause, "recreate it with a lower opt_start_seq"));
+            return Some(builder.refuse(
+                FindingCode::TargetUnroutable,
+                cause,
+                "recreate it with a lower opt_start_seq",
+            ));
         }
         let idle = describe_time(Duration::from_nanos(to_limit(config.inactive_threshold)?));
         let cause = format!("is deleted after {idle} without a client, even if messages wait");
-        Some(builder.warn("TargetTemporary", &cause, "remove its inactive_threshold"))
+        Some(builder.warn(FindingCode::TargetTemporary, &cause, "remove its inactive_threshold"))
     }
 
     fn check_replay_subject(&self, query: &ExitQuery) -> Option<TargetExit> {
@@ -115,7 +128,7 @@ impl ConsumerTarget {
         };
         let cause = format!("does not reach the consumer {:?}", self.name.consumer());
         Some(ExitBuilder::new("replaySubject", subject, query, Capabilities::NATS.words).refuse(
-            "TargetUnroutable",
+            FindingCode::TargetUnroutable,
             &cause,
             &repair,
         ))
@@ -131,7 +144,7 @@ impl ConsumerTarget {
             return transform
                 .transform(subject)
                 .is_none()
-                .then(|| builder.refuse("TargetTransforms", &cause, repair));
+                .then(|| builder.refuse(FindingCode::TargetTransforms, &cause, repair));
         }
         let mut changed = self.published_subjects(subjects);
         changed.retain(|subject| transform.transform(subject).as_ref() != Some(subject));
@@ -146,7 +159,7 @@ impl ConsumerTarget {
             Some(_) => EXPORT_REMEDY.to_owned(),
             None => format!("set the pipeline's broker.nats.replaySubject, or {EXPORT_REMEDY}"),
         };
-        Some(builder.refuse("TargetTransforms", &cause, &repair))
+        Some(builder.refuse(FindingCode::TargetTransforms, &cause, &repair))
     }
 
     pub(super) fn keeps_terminated(&self) -> bool {
@@ -167,7 +180,11 @@ impl ConsumerTarget {
 
     fn check_collection(&self, builder: &ExitBuilder<'_>) -> Option<TargetExit> {
         let why = self.context.uncollected.as_ref().err()?.to_string();
-        Some(builder.refuse("FailuresDropped", "has no working DLQ for a message that fails again", &why))
+        Some(builder.refuse(
+            FindingCode::FailuresDropped,
+            "has no working DLQ for a message that fails again",
+            &why,
+        ))
     }
 
     fn check_termination(
@@ -192,7 +209,7 @@ impl ConsumerTarget {
         } else {
             "loses a replayed message if the consumer calls term"
         };
-        let exit = builder.refuse("FailuresDropped", cause, &repair);
+        let exit = builder.refuse(FindingCode::FailuresDropped, cause, &repair);
         Some(builder.unless_accepted(exit, ExitKind::Rejection))
     }
 }
@@ -218,10 +235,18 @@ pub fn collection_problem(
 
 fn check_unfit_settings(config: &StreamConfig, builder: &ExitBuilder<'_>) -> Vec<TargetExit> {
     let settings = [
-        (config.sealed, "TargetSealed", "is sealed, and takes no messages"),
-        (config.mirror.is_some(), "TargetIsMirror", "is a mirror, and takes messages only from its origin"),
-        (config.no_ack, "TargetUnconfirmed", "has no_ack, so it confirms no message"),
-        (config.allow_msg_counter, "TargetCounts", "has allow_msg_counter, so a replay would count twice"),
+        (config.sealed, FindingCode::TargetSealed, "is sealed, and takes no messages"),
+        (
+            config.mirror.is_some(),
+            FindingCode::TargetIsMirror,
+            "is a mirror, and takes messages only from its origin",
+        ),
+        (config.no_ack, FindingCode::TargetUnconfirmed, "has no_ack, so it confirms no message"),
+        (
+            config.allow_msg_counter,
+            FindingCode::TargetCounts,
+            "has allow_msg_counter, so a replay would count twice",
+        ),
     ];
     let unfit = settings.into_iter().filter(|(is_set, ..)| *is_set);
     unfit.map(|(_, check, cause)| builder.refuse(check, cause, EXPORT_REMEDY)).collect()
@@ -232,7 +257,7 @@ fn check_unknown_settings(config: &StreamConfig, builder: &ExitBuilder<'_>) -> O
     let unknown = Vec::from_iter(used.filter(|name| !KNOWN_SETTINGS.contains(&name.as_str())));
     (!unknown.is_empty()).then(|| {
         let cause = format!("has settings whose effect on a replay is unknown ({})", list_names(unknown));
-        builder.refuse("TargetUnsupported", &cause, "remove them, or upgrade Redrive")
+        builder.refuse(FindingCode::TargetUnsupported, &cause, "remove them, or upgrade Redrive")
     })
 }
 
@@ -258,5 +283,9 @@ fn check_durability(config: &StreamConfig, builder: &ExitBuilder<'_>) -> Option<
         }
         _ => return None,
     };
-    Some(builder.warn("TargetTemporary", cause, "keep an export until the consumer has handled them"))
+    Some(builder.warn(
+        FindingCode::TargetTemporary,
+        cause,
+        "keep an export until the consumer has handled them",
+    ))
 }

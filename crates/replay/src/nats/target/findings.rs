@@ -1,12 +1,13 @@
 //! A plan's findings about a consumer and its stream.
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::ConsumerTarget;
 use crate::exits::{ExitKind, ExitQuery, TargetExits, TargetPermit};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::exit_findings::exit_findings;
-use crate::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding, TARGET_SUBJECT_CHECK};
+use crate::plan::preflight::PreflightFinding;
 use crate::plan::settings::RunSettings;
 use crate::settings::setting_names::NamedSetting;
 
@@ -77,7 +78,7 @@ impl ConsumerTarget {
             Some(subject) => format!("the consumer sees the subject {subject:?} instead of the original one"),
             None => "the messages keep their subjects, so core NATS subscribers get them again".to_owned(),
         };
-        PreflightFinding::info(TARGET_SUBJECT_CHECK, message)
+        PreflightFinding::info(FindingCode::TargetSubject, message)
     }
 
     fn check_possible_termination(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
@@ -87,7 +88,7 @@ impl ConsumerTarget {
             self.name.stream()
         );
         (!self.keeps_terminated() && !self.has_lost_failures(subjects))
-            .then(|| PreflightFinding::warning("FailuresDropped", message))
+            .then(|| PreflightFinding::warning(FindingCode::FailuresDropped, message))
     }
 
     fn check_offline_stream(&self) -> Option<PreflightFinding> {
@@ -95,7 +96,7 @@ impl ConsumerTarget {
         let message = format!(
             "the stream {stream:?} is offline, so it is unknown whether it sources the replayed messages"
         );
-        Some(PreflightFinding::warning("StreamOffline", message))
+        Some(PreflightFinding::warning(FindingCode::StreamOffline, message))
     }
 
     fn check_subjects(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
@@ -115,8 +116,8 @@ impl ConsumerTarget {
             list_names(unreached)
         );
         Some(match self.published_subjects(subjects).is_empty() {
-            true => PreflightFinding::error("TargetUnroutable", message),
-            false => PreflightFinding::warning("TargetUnroutable", message),
+            true => PreflightFinding::error(FindingCode::TargetUnroutable, message),
+            false => PreflightFinding::warning(FindingCode::TargetUnroutable, message),
         })
     }
 
@@ -127,13 +128,13 @@ impl ConsumerTarget {
             self.name.stream(),
             subjects.largest
         );
-        (subjects.largest > limit).then(|| PreflightFinding::warning("MessagesTooLarge", message))
+        (subjects.largest > limit).then(|| PreflightFinding::warning(FindingCode::MessagesTooLarge, message))
     }
 
     fn check_client(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<PreflightFinding> {
         if let Some(why) = self.describe_pause() {
             return Some(PreflightFinding::warning(
-                "TargetPaused",
+                FindingCode::TargetPaused,
                 format!("the replay would wait now, because {why}"),
             ));
         }
@@ -144,7 +145,8 @@ impl ConsumerTarget {
         );
         // A client that holds messages may be busy.
         let is_unused = !self.has_client(self) && self.consumer.num_ack_pending == 0;
-        (request.requires_client && is_unused).then(|| PreflightFinding::warning(NO_CONSUMER_CHECK, message))
+        (request.requires_client && is_unused)
+            .then(|| PreflightFinding::warning(FindingCode::TargetNoConsumers, message))
     }
 
     fn check_pending(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<PreflightFinding> {
@@ -154,7 +156,7 @@ impl ConsumerTarget {
             self.name.consumer(),
             query.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH)
         );
-        Some(PreflightFinding::warning("TargetDepth", message))
+        Some(PreflightFinding::warning(FindingCode::TargetDepth, message))
     }
 
     /// An adaptive pace takes a message that does not come back for a success.
@@ -165,12 +167,12 @@ impl ConsumerTarget {
             let message = format!(
                 "an adaptive replay must see every message that fails again: set {setting}, or use a fixed pace"
             );
-            return Some(PreflightFinding::error("ReturnsUnseen", message));
+            return Some(PreflightFinding::error(FindingCode::ReturnsUnseen, message));
         }
         let message = format!(
             "the consumer {:?} redelivers without limit, so only terminated messages fail again: set its max_deliver",
             self.name.consumer()
         );
-        is_unlimited.then(|| PreflightFinding::warning("UnlimitedDeliveries", message))
+        is_unlimited.then(|| PreflightFinding::warning(FindingCode::UnlimitedDeliveries, message))
     }
 }

@@ -1,5 +1,6 @@
 //! The consumers, streams and subjects that would get a replayed message, although it has not failed there.
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::ConsumerTarget;
@@ -7,7 +8,6 @@ use crate::exits::{ExitQuery, TargetExit};
 use crate::nats::format::desired::republishes_to_redrive;
 use crate::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, is_literal_subject, subjects_overlap};
 use crate::nats::outgoing::OutgoingSubjects;
-use crate::plan::preflight::FANOUT_CHECK;
 use crate::settings::setting_names::NamedSetting;
 
 #[derive(Clone, Debug)]
@@ -74,7 +74,11 @@ impl ConsumerTarget {
             Ok(others) => others,
             Err(why) => {
                 let cause = "may have other consumers, which would get the messages too";
-                return Some(builder.refuse(FANOUT_CHECK, cause, &format!("{why}, or use {allow}")));
+                return Some(builder.refuse(
+                    FindingCode::TargetFanout,
+                    cause,
+                    &format!("{why}, or use {allow}"),
+                ));
             }
         };
         let config = &self.stream.config;
@@ -95,7 +99,7 @@ impl ConsumerTarget {
             ),
         };
         let cause = format!("also delivers replayed messages to {}", describe_receivers(&reached));
-        Some(builder.refuse(FANOUT_CHECK, &cause, &repair))
+        Some(builder.refuse(FindingCode::TargetFanout, &cause, &repair))
     }
 
     /// Filters that match everything that the run adds to the stream.

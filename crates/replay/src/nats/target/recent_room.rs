@@ -1,5 +1,7 @@
 //! A replayed message is republished too, and can push the only copy of a waiting failure out of the recent messages.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::ConsumerTarget;
 use crate::exits::TargetPermit;
 use crate::nats::outgoing::OutgoingSubjects;
@@ -39,6 +41,6 @@ impl ConsumerTarget {
     ) -> Option<PreflightFinding> {
         let needed = subjects.count.min(limit.unwrap_or(u64::MAX)).min(self.context.blocked_advisories);
         (self.count_recent_room(subjects)? < needed)
-            .then(|| PreflightFinding::error("FailuresDropped", self.describe_full_recent()))
+            .then(|| PreflightFinding::error(FindingCode::FailuresDropped, self.describe_full_recent()))
     }
 }

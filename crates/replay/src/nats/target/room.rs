@@ -1,9 +1,10 @@
 //! How many messages fit into a stream before it deletes its oldest ones, or refuses those of its producers.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::{ConsumerTarget, to_limit};
 use crate::exits::{
-    ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, REFUSING_LIMIT_CHECK, TargetExit, TargetPermit,
-    without_reserve,
+    ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, TargetExit, TargetPermit, without_reserve,
 };
 use crate::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
 use crate::nats::outgoing::OutgoingSubjects;
@@ -46,8 +47,14 @@ impl ConsumerTarget {
         };
         let builder = self.stream_exits(query);
         let exit = match limits.drops_head {
-            true => builder.refuse("TargetDropsHead", "deletes its oldest messages when it is full", repair),
-            false => builder.refuse(REFUSING_LIMIT_CHECK, "refuses its producers when it is full", repair),
+            true => builder.refuse(
+                FindingCode::TargetDropsHead,
+                "deletes its oldest messages when it is full",
+                repair,
+            ),
+            false => {
+                builder.refuse(FindingCode::TargetLimit, "refuses its producers when it is full", repair)
+            }
         };
         let rule = PaceRule::Room { queue: exit.queue.clone(), limits, leaves_reserve: true };
         Some(
@@ -139,6 +146,6 @@ impl ConsumerTarget {
         let gains_room = room > 0
             && self.count_replaceable().is_some()
             && (self.has_client(self) || !self.busy_time().is_zero());
-        (room < needed && !gains_room).then(|| PreflightFinding::error("TargetFull", message))
+        (room < needed && !gains_room).then(|| PreflightFinding::error(FindingCode::TargetFull, message))
     }
 }

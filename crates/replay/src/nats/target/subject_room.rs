@@ -1,9 +1,10 @@
 //! How many messages fit into their subjects, in a stream with `max_msgs_per_subject`.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::{ConsumerTarget, to_limit};
 use crate::exits::{
-    ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, REFUSING_LIMIT_CHECK, TargetExit, TargetPermit,
-    without_reserve,
+    ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, TargetExit, TargetPermit, without_reserve,
 };
 use crate::nats::format::{StreamRetention, is_literal_subject, subject_matches};
 use crate::nats::outgoing::OutgoingSubjects;
@@ -21,8 +22,14 @@ impl ConsumerTarget {
         let builder = self.stream_exits(query);
         let repair = "raise its max_msgs_per_subject";
         let mut exit = match limits.drops_head {
-            true => builder.refuse("TargetDropsHead", "deletes the oldest message of a full subject", repair),
-            false => builder.refuse(REFUSING_LIMIT_CHECK, "refuses the producers of a full subject", repair),
+            true => builder.refuse(
+                FindingCode::TargetDropsHead,
+                "deletes the oldest message of a full subject",
+                repair,
+            ),
+            false => {
+                builder.refuse(FindingCode::TargetLimit, "refuses the producers of a full subject", repair)
+            }
         };
         exit.effect =
             ExitEffect::NeedsPace(PaceRule::Room { queue: exit.queue.clone(), limits, leaves_reserve: true });
@@ -77,6 +84,7 @@ impl ConsumerTarget {
             None => total.min(subjects.max_per_subject() + 1),
         };
         let message = format!("{}, and the selected messages can fill one: {}", exit.cause, exit.remedies());
-        (self.count_subject_room(subjects) < needed).then(|| PreflightFinding::error("TargetFull", message))
+        (self.count_subject_room(subjects) < needed)
+            .then(|| PreflightFinding::error(FindingCode::TargetFull, message))
     }
 }

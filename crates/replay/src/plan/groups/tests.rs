@@ -79,7 +79,7 @@ fn ids(ages: impl IntoIterator<Item = i64>) -> Criteria {
 #[case::late_count(10, 0, true)]
 fn plan_says_when_groups_may_have_more_messages(#[case] seen: i64, #[case] ready: u64, #[case] wanted: bool) {
     let (_, checks) = plan(replay(Criteria::default()), group("a", seen), ready);
-    assert_eq!(checks.contains(&UNSEEN_CHECK), wanted);
+    assert_eq!(checks.contains(&"UnseenMessages"), wanted);
 }
 
 #[rstest]
@@ -159,7 +159,7 @@ fn plan_reports_blocked_and_late_messages() {
         dead_letter(ORDERS, "a", 1),
         dead_letter(ORDERS, "b", -1),
     ];
-    assert_eq!(plan(replay(Criteria::default()), messages, 4), (1, vec![BLOCKED_CHECK, "AfterCutOff"]));
+    assert_eq!(plan(replay(Criteria::default()), messages, 4), (1, vec!["GroupBlocked", "AfterCutOff"]));
 }
 
 #[rstest]

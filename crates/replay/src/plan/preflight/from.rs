@@ -1,5 +1,6 @@
 //! Findings about the replayed queue.
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::duration;
 use redrive_topology::read_safety::ReadRefusal;
 
@@ -20,24 +21,25 @@ pub(super) fn check(
             "there is no queue {name:?}: wait until the pipeline is Ready, or correct {}",
             names.full_name(NamedSetting::FROM)
         );
-        return found.error("OriginMissing", message);
+        return found.error(FindingCode::OriginMissing, message);
     };
     if !queue.available {
         let message = format!("the queue {name:?} does not answer: wait until its nodes are running again");
-        found.error("OriginUnavailable", message);
+        found.error(FindingCode::OriginUnavailable, message);
     }
     if queue.kind == QueueKind::Stream {
         let message = format!(
             "{name:?} is a stream, from which no messages can be moved: copy them to a queue with redrive export and redrive restore, and replay that queue"
         );
-        return found.error("OriginIsStream", message);
+        return found.error(FindingCode::OriginIsStream, message);
     }
     refusals.iter().for_each(|refusal| found.error(refusal.check, &refusal.message));
     check_expiry(queue, names, found);
     check_consumers(queue, found);
     check_deadline(facts, queue, asked, found);
     if queue.ready == Some(0) {
-        found.info("OriginEmpty", format!("the queue {name:?} is empty: there is nothing to move"));
+        found
+            .info(FindingCode::OriginEmpty, format!("the queue {name:?} is empty: there is nothing to move"));
     }
 }
 
@@ -49,7 +51,7 @@ fn check_expiry(queue: &QueueFacts, names: SettingNames, found: &mut PreflightFi
             duration(ttl),
             names.pipeline_advice(". If Redrive declares the queue, raise deadLetter.retention")
         );
-        found.info("OriginExpires", message);
+        found.info(FindingCode::OriginExpires, message);
     }
 }
 
@@ -59,7 +61,7 @@ fn check_consumers(queue: &QueueFacts, found: &mut PreflightFindings) {
             "the queue {:?} has other consumers ({consumers}), which take messages that the plan counts: stop them during the replay",
             queue.name
         );
-        found.warning("OriginHasConsumers", message);
+        found.warning(FindingCode::OriginHasConsumers, message);
     }
 }
 
@@ -76,5 +78,5 @@ fn check_deadline(
         queue.name,
         span(longest)
     );
-    found.info("ConsumerTimeout", message);
+    found.info(FindingCode::ConsumerTimeout, message);
 }

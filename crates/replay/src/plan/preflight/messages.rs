@@ -1,13 +1,9 @@
 //! Findings about the messages.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::super::counts::SelectionCounts;
-use super::super::finding::UNMOVABLE_CHECK;
-use super::{
-    COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
-    OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_CHECK,
-    UNKNOWN_QUEUE_CHECK, describe_superseded,
-};
-use crate::plan::finding::UNKNOWN_AGE_CHECK;
+use super::{PlannedRead, PreflightFindings, RequestedRun, describe_superseded};
 use crate::selection::classifier::UnjudgedMessages;
 use crate::settings::KeptReason;
 use crate::settings::setting_names::{NamedSetting, SettingNames};
@@ -27,8 +23,8 @@ pub(super) fn check(
     let words = read.broker.capabilities().words;
     let unmovable = counts.left.get(&KeptReason::Unmovable).copied().unwrap_or_default();
     // An earlier finding has the exact reason, if that is known.
-    if found.0.iter().all(|finding| finding.check != UNMOVABLE_CHECK) {
-        warn(found, UNMOVABLE_CHECK, unmovable, read.broker.sentences().unmovable, words);
+    if found.0.iter().all(|finding| finding.check != FindingCode::Unmovable) {
+        warn(found, FindingCode::Unmovable, unmovable, read.broker.sentences().unmovable, words);
     }
     check_selected(asked, counts, names, found, words);
     found.0.extend(counts.failure_route.clone());
@@ -44,14 +40,14 @@ pub(super) fn check(
             names.name(NamedSetting::SCAN_LIMIT),
             messages = words.messages
         );
-        found.warning(SCAN_LIMIT_CHECK, message);
+        found.warning(FindingCode::ScanLimit, message);
     }
     if !read.is_discard && counts.stale_replies > 0 {
         let message = format!(
             "some {} expect a reply on a closed channel: they are moved, but the reply reaches no client",
             words.messages
         );
-        found.info("StaleReplyTo", message);
+        found.info(FindingCode::StaleReplyTo, message);
     }
     let types = &counts.histogram.error_types;
     if counts.matching > 0 && types.values.is_empty() {
@@ -61,7 +57,7 @@ pub(super) fn check(
             messages = words.messages,
             message = words.message
         );
-        found.info("NoErrorTypes", message);
+        found.info(FindingCode::NoErrorTypes, message);
     }
 }
 
@@ -75,7 +71,7 @@ fn check_selected(
     let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
     let mut count = |check, count, message: &str| warn(found, check, count, message, words);
     count(
-        "UnknownOrigin",
+        FindingCode::UnknownOrigin,
         left(KeptReason::UnknownOrigin),
         &format!(
             "have no known origin, or one that is not an exchange of the pipeline: they stay in the {}, so use to.workQueue for them",
@@ -85,7 +81,7 @@ fn check_selected(
     let max_replays = names.name(NamedSetting::MAX_REPLAYS);
     let or_quarantine = names.pipeline_advice(", or set a quarantine in the pipeline");
     count(
-        "TooManyReplays",
+        FindingCode::TooManyReplays,
         left(KeptReason::TooManyReplays),
         &format!(
             "have reached {max_replays} and stay in the {}: raise that limit{or_quarantine}",
@@ -93,12 +89,12 @@ fn check_selected(
         ),
     );
     count(
-        "ReplayLimit",
+        FindingCode::ReplayLimit,
         counts.over_limit,
         &format!("have reached {max_replays}: they move to the quarantine replay-limit"),
     );
     count(
-        COLLIDING_IDS_CHECK,
+        FindingCode::CollidingIds,
         counts.colliding,
         &format!(
             "have the same replay id as another {}, as they are identical: consumers that drop known ids drop them",
@@ -106,7 +102,7 @@ fn check_selected(
         ),
     );
     count(
-        "QueueAssumed",
+        FindingCode::QueueAssumed,
         counts.assumed_own,
         &format!(
             "name no {queue} in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter {queue} too, select yours by causes",
@@ -120,7 +116,7 @@ fn check_selected(
         SettingNames::Flags | SettingNames::Form(_) => format!("leave out {expiration}"),
     };
     count(
-        "ExpirationKept",
+        FindingCode::ExpirationKept,
         kept,
         &format!(
             "keep their own time to live, and expire if no consumer takes them in that time: {drop_expiration}, or start the consumers first"
@@ -140,17 +136,18 @@ fn check_compatibility(
         SettingNames::Flags | SettingNames::Form(_) => format!("add {setting}"),
     };
     let (check, result) = match counts.left.contains_key(&KeptReason::Incompatible) {
-        true => {
-            (INCOMPATIBLE_CHECK, format!("they stay in the {}; to move them anyway, {allow}", words.queue))
-        }
-        false => ("IncompatibleAllowed", format!("they move, as {setting} permits")),
+        true => (
+            FindingCode::Incompatible,
+            format!("they stay in the {}; to move them anyway, {allow}", words.queue),
+        ),
+        false => (FindingCode::IncompatibleAllowed, format!("they move, as {setting} permits")),
     };
     for ((name, why), count) in &counts.incompatible {
         warn(found, check, *count, &format!("({name}) {}: {result}", why.explanation()), words);
     }
     warn(
         found,
-        "Amqp10Messages",
+        FindingCode::Amqp10Messages,
         counts.amqp10,
         "come from AMQP 1.0 clients, and lose fields that Redrive can't see, such as the subject: compare the list in docs/reference/replays.md with what your consumers read",
         words,
@@ -165,7 +162,7 @@ fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings, words: Br
     let reasons = Vec::from_iter(reasons).join("; ");
     if !reasons.is_empty() {
         found.warning(
-            EDIT_CHECK,
+            FindingCode::EditNotApplicable,
             format!(
                 "some {messages} can't be edited, and stay in the {queue}: {reasons}",
                 queue = words.queue,
@@ -183,10 +180,10 @@ fn check_unselected(
     found: &mut PreflightFindings,
 ) {
     let words = read.broker.capabilities().words;
-    let explains_age = found.0.iter().any(|finding| finding.check == UNKNOWN_AGE_CHECK);
+    let explains_age = found.0.iter().any(|finding| finding.check == FindingCode::UnknownAge);
     let mut count = |check, count, message: &str| warn(found, check, count, message, words);
     count(
-        OTHER_QUEUES_CHECK,
+        FindingCode::OtherQueues,
         counts.left.get(&KeptReason::OtherQueue).copied().unwrap_or_default(),
         &format!(
             "have failed in a {queue} other than the pipeline's {work_queue}, and stay: replay them with their own pipeline, or name their {queue} in {}",
@@ -196,15 +193,15 @@ fn check_unselected(
         ),
     );
     count(
-        SUPERSEDED_CHECK,
+        FindingCode::Superseded,
         counts.left.get(&KeptReason::Superseded).copied().unwrap_or_default(),
         &describe_superseded(words),
     );
     if !explains_age {
-        count(UNKNOWN_AGE_CHECK, counts.unjudged.without_time, &describe_unknown_age(names));
+        count(FindingCode::UnknownAge, counts.unjudged.without_time, &describe_unknown_age(names));
     }
     count(
-        "UnknownReason",
+        FindingCode::UnknownReason,
         counts.unjudged.without_death,
         &format!(
             "were published to this {queue}, and have no dead-letter reason or {queue}, so they are not selected: select them by their error type",
@@ -213,7 +210,7 @@ fn check_unselected(
     );
     let by_key = if read.broker.capabilities().has_routing_keys { "routingKeys or " } else { "" };
     count(
-        UNKNOWN_QUEUE_CHECK,
+        FindingCode::UnknownQueue,
         counts.unjudged.without_queue,
         &format!(
             "have an unknown {work_queue}, and stay because other {queues} share this dead-letter {queue}: select yours by {by_key}messageIds",
@@ -235,7 +232,7 @@ fn check_unmatched(
     // Without a cluster, the plan lists the fingerprints of its parts.
     let list = if names == SettingNames::Fields { "select.fingerprints" } else { "the plan" };
     count(
-        NO_SUCH_MESSAGE_CHECK,
+        FindingCode::NoSuchMessage,
         counts.missing_fingerprints,
         &format!(
             "of {list} were not found in the {queue}: a {message} gets a new fingerprint when it moves or fails again",
@@ -246,7 +243,7 @@ fn check_unmatched(
     let expression = names.name(NamedSetting::EXPRESSION);
     let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
     count(
-        "ExpressionFailed",
+        FindingCode::ExpressionFailed,
         counts.unjudged.failed,
         &format!("make {expression} fail and are not selected; the first error: {error}"),
     );
@@ -260,7 +257,7 @@ fn check_causes(counts: &SelectionCounts, found: &mut PreflightFindings, words: 
         });
     if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
         let message = format!("no {} matches select.causes and the other selectors", words.message);
-        found.warning(NO_SUCH_CAUSE_CHECK, message);
+        found.warning(FindingCode::NoSuchCause, message);
     }
 }
 
@@ -274,7 +271,7 @@ fn describe_unknown_age(names: SettingNames) -> String {
     )
 }
 
-fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message: &str, words: BrokerWords) {
+fn warn(found: &mut PreflightFindings, check: FindingCode, count: u64, message: &str, words: BrokerWords) {
     if count > 0 {
         found.warning(check, format!("some {} {message} ({count} in all)", words.messages));
     }
@@ -292,5 +289,5 @@ fn check_room(read: PlannedRead, counts: &SelectionCounts, found: &mut Preflight
         counts.largest_headers,
         messages = words.messages
     );
-    found.warning("HeadersRoom", message);
+    found.warning(FindingCode::HeadersRoom, message);
 }

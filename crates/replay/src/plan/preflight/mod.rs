@@ -11,58 +11,33 @@ mod target;
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 use redrive_topology::read_safety::ReadRefusal;
 
 use super::counts::SelectionCounts;
 use super::facts::PreflightFacts;
 pub use super::finding::{PreflightFinding, PreflightSeverity};
-use super::groups::BLOCKED_CHECK;
 use crate::message::broker::BrokerKind;
 use crate::settings::RunGuard;
 use crate::settings::setting_names::SettingNames;
 use crate::words::BrokerWords;
 
-/// The finding of a plan that has read only a part of the queue.
-pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
-
-/// The finding of a plan that leaves the dead letters of other queues.
-pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
-
-pub const NO_CONSUMER_CHECK: &str = "TargetNoConsumers";
-
-/// The finding that names the subject of replayed messages. A run compares its text with the plan's.
-pub const TARGET_SUBJECT_CHECK: &str = "TargetSubject";
-pub const FANOUT_CHECK: &str = "TargetFanout";
-const INCOMPATIBLE_CHECK: &str = "Incompatible";
-const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
-pub const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
-pub const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
-
-pub const SETTINGS_UNKNOWN_CHECK: &str = "TargetSettingsUnknown";
-pub const GROUPS_UNKNOWN_CHECK: &str = "TargetGroupsUnknown";
-pub const PARTITION_UNKNOWN_CHECK: &str = "PartitionUnknown";
-
 /// The warnings about unknown facts that can make a replay harmful. A command asks before it continues.
-pub const UNKNOWN_CHECKS: [&str; 3] = [SETTINGS_UNKNOWN_CHECK, GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK];
-
-/// The finding for identical messages.
-pub const COLLIDING_IDS_CHECK: &str = "CollidingIds";
+pub const UNKNOWN_FINDINGS: [FindingCode; 3] =
+    [FindingCode::TargetSettingsUnknown, FindingCode::TargetGroupsUnknown, FindingCode::PartitionUnknown];
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
-pub const STAYING_CHECKS: [&str; 8] = [
-    BLOCKED_CHECK,
-    EDIT_CHECK,
-    SUPERSEDED_CHECK,
-    INCOMPATIBLE_CHECK,
-    OTHER_QUEUES_CHECK,
-    UNKNOWN_QUEUE_CHECK,
-    NO_SUCH_CAUSE_CHECK,
-    NO_SUCH_MESSAGE_CHECK,
+pub const STAYING_FINDINGS: [FindingCode; 8] = [
+    FindingCode::GroupBlocked,
+    FindingCode::EditNotApplicable,
+    FindingCode::Superseded,
+    FindingCode::Incompatible,
+    FindingCode::OtherQueues,
+    FindingCode::UnknownQueue,
+    FindingCode::NoSuchCause,
+    FindingCode::NoSuchMessage,
 ];
-
-pub const EDIT_CHECK: &str = "EditNotApplicable";
-const SUPERSEDED_CHECK: &str = "Superseded";
 
 /// Follows the words "some messages".
 pub fn describe_superseded(words: BrokerWords) -> String {
@@ -137,19 +112,19 @@ pub fn with_message_findings(
 struct PreflightFindings(Vec<PreflightFinding>);
 
 impl PreflightFindings {
-    fn add(&mut self, severity: PreflightSeverity, check: &'static str, message: impl Into<String>) {
-        self.0.push(PreflightFinding { severity, check, message: message.into() });
+    fn add(&mut self, severity: PreflightSeverity, check: FindingCode, message: impl Into<String>) {
+        self.0.push(PreflightFinding::new(severity, check, message.into()));
     }
 
-    fn error(&mut self, check: &'static str, message: impl Into<String>) {
+    fn error(&mut self, check: FindingCode, message: impl Into<String>) {
         self.add(PreflightSeverity::Error, check, message);
     }
 
-    fn warning(&mut self, check: &'static str, message: impl Into<String>) {
+    fn warning(&mut self, check: FindingCode, message: impl Into<String>) {
         self.add(PreflightSeverity::Warning, check, message);
     }
 
-    fn info(&mut self, check: &'static str, message: impl Into<String>) {
+    fn info(&mut self, check: FindingCode, message: impl Into<String>) {
         self.add(PreflightSeverity::Info, check, message);
     }
 }

@@ -1,5 +1,7 @@
 //! Findings about the target.
 
+use redrive_topology::finding_code::FindingCode;
+
 use super::super::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use super::{PreflightFindings, RequestedRun};
 use crate::settings::RunGuard;
@@ -19,7 +21,7 @@ pub(super) fn check(
         TargetFacts::Queue(name, None) => {
             let to = names.full_name(NamedSetting::TO);
             let message = format!("there is no queue {name:?}: correct {to}, as a replay creates no queues");
-            found.error("TargetMissing", message);
+            found.error(FindingCode::TargetMissing, message);
         }
         TargetFacts::Exchange(name, exchange, routes) => {
             check_exchange(name, exchange.as_ref(), routes, names, found)
@@ -34,7 +36,7 @@ pub(super) fn check(
     check_limit_queue(facts, found);
     if facts.has_amqp10_clients && facts.target != TargetFacts::Discard {
         found.warning(
-            "Amqp10Clients",
+            FindingCode::Amqp10Clients,
             "clients connect to the vhost with AMQP 1.0: their messages lose fields such as the subject and the address, and \
              numeric ids become text (docs/reference/replays.md)",
         );
@@ -44,7 +46,7 @@ pub(super) fn check(
             "the broker is blocking publishers ({}): the replay waits until the alarm ends",
             facts.alarms.join(", ")
         );
-        found.warning("BrokerAlarm", message);
+        found.warning(FindingCode::BrokerAlarm, message);
     }
 }
 
@@ -59,25 +61,25 @@ fn check_exchange(
     let Some(exchange) = exchange else {
         let message =
             format!("there is no exchange {name:?}: correct {to}, as a replay creates no exchanges");
-        return found.error("TargetMissing", message);
+        return found.error(FindingCode::TargetMissing, message);
     };
     check_alternate(exchange, found);
     if exchange.internal {
         let message =
             format!("the exchange {name:?} is internal and accepts no publishes: name another one in {to}");
-        found.error("TargetInternal", message);
+        found.error(FindingCode::TargetInternal, message);
     }
     if let Some(why) = &routes.unknown {
         let message = format!(
             "which queues the exchange {name:?} reaches can't be determined in advance ({why}): test it with {} 1 first",
             names.name(NamedSetting::LIMIT)
         );
-        found.warning("RoutesUnknown", message);
+        found.warning(FindingCode::RoutesUnknown, message);
     } else if routes.queues.is_empty() {
         let message = format!(
             "no queue is bound to the exchange {name:?} for this routing key, so no message would arrive: bind one, or correct {to}"
         );
-        found.error("TargetUnroutable", message);
+        found.error(FindingCode::TargetUnroutable, message);
     }
 }
 
@@ -85,7 +87,7 @@ fn check_origins(exchanges: &[ExchangeFacts], found: &mut PreflightFindings) {
     if exchanges.is_empty() {
         let message =
             "no exchange that is bound to the work queue or listed in the pipeline exists: use to.workQueue";
-        found.error("TargetMissing", message);
+        found.error(FindingCode::TargetMissing, message);
     }
     exchanges.iter().for_each(|exchange| check_alternate(exchange, found));
 }
@@ -96,7 +98,7 @@ fn check_alternate(exchange: &ExchangeFacts, found: &mut PreflightFindings) {
             "messages that the exchange {:?} can't route go to its alternate exchange {alternate:?} and count as moved: remove that one, or bind a queue for every routing key",
             exchange.name
         );
-        found.warning("TargetAlternateExchange", message);
+        found.warning(FindingCode::TargetAlternateExchange, message);
     }
 }
 
@@ -113,7 +115,7 @@ fn check_fanout(
             facts.from,
             names.full_name(NamedSetting::TO)
         );
-        found.error("TargetIsOrigin", message);
+        found.error(FindingCode::TargetIsOrigin, message);
     }
     if routes.len() < 2 {
         return;
@@ -123,14 +125,14 @@ fn check_fanout(
     let reached = format!("the target reaches {} queues ({}{more})", routes.len(), named.join(", "));
     if asked.allow_fanout {
         found.info(
-            "TargetFanout",
+            FindingCode::TargetFanout,
             format!("{reached}, as allowFanout permits: each gets a copy of every message"),
         );
     } else {
         let message = format!(
             "{reached}, and each would get a copy: use to.queue, or set allowFanout to permit copies"
         );
-        found.error("TargetFanout", message);
+        found.error(FindingCode::TargetFanout, message);
     }
 }
 
@@ -138,7 +140,7 @@ fn check_queue(queue: &QueueFacts, guard: &RunGuard, names: SettingNames, found:
     let name = &queue.name;
     if !queue.available {
         found.error(
-            "TargetUnavailable",
+            FindingCode::TargetUnavailable,
             format!("the queue {name:?} does not answer: wait until its nodes are running again"),
         );
     }
@@ -147,7 +149,7 @@ fn check_queue(queue: &QueueFacts, guard: &RunGuard, names: SettingNames, found:
             "{name:?} has no consumer: the replay waits for one, so start one, or use {} where consumers poll",
             names.without_consumers()
         );
-        found.warning(super::NO_CONSUMER_CHECK, message);
+        found.warning(FindingCode::TargetNoConsumers, message);
     }
     if let (Some(most), Some(ready)) = (guard.pause_above_target_depth, queue.ready)
         && ready > most
@@ -156,7 +158,7 @@ fn check_queue(queue: &QueueFacts, guard: &RunGuard, names: SettingNames, found:
             "{name:?} already has more messages than {} ({most}): the replay waits until it has fewer",
             names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH)
         );
-        found.warning("TargetDepth", message);
+        found.warning(FindingCode::TargetDepth, message);
     }
 }
 
@@ -165,6 +167,6 @@ fn check_limit_queue(facts: &PreflightFacts, found: &mut PreflightFindings) {
         let message = format!(
             "there is no queue {name:?} for messages that were replayed too often: wait until the pipeline is Ready"
         );
-        found.error("LimitQueueMissing", message);
+        found.error(FindingCode::LimitQueueMissing, message);
     }
 }

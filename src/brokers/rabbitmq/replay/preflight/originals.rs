@@ -1,8 +1,7 @@
 //! Checks the queue that keeps the originals of edited messages.
 
-use redrive_replay::exits::{
-    ExitKind, ExitQuery, OutgoingMessages, REFUSING_LIMIT_CHECK, VhostState, list_exits,
-};
+use redrive_replay::exits::{ExitKind, ExitQuery, OutgoingMessages, VhostState, list_exits};
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Destination, QueueType};
 use redrive_topology::ownership::owner_of;
 
@@ -38,7 +37,7 @@ impl PreflightReader<'_> {
         let vhost = VhostState::new(observed, None);
         let listed = list_exits(&vhost, &ExitQuery::for_storage(name), &OutgoingMessages::default());
         // A reject-publish limit loses nothing: a refused original is published again.
-        let mut exits = listed.exits.iter().filter(|exit| exit.check != REFUSING_LIMIT_CHECK);
+        let mut exits = listed.exits.iter().filter(|exit| exit.check != FindingCode::TargetLimit);
         Ok(exits.next().map(|exit| match exit.kind {
             ExitKind::QueueDeletion => TEMPORARY,
             ExitKind::Overflow => "drops messages when it is full: name a queue without a limit, or with the overflow reject-publish, in replayPolicy.originalsQueue",

@@ -21,14 +21,15 @@ pub mod breaker {
 
 pub mod cause {
     pub use redrive_replay::cause::{
-        Cause, CauseExample, CauseStatistics, CauseSummary, CauseValues, CauseVariant, ID_PATTERN,
-        SharedValue, VariantSummary, is_id,
+        Cause, CauseExample, CauseSummary, CauseVariant, ID_PATTERN, SharedValue, VariantSummary, is_id,
     };
+    pub use redrive_replay::released::statistics::{CauseStatistics, CauseValues};
 }
 
 pub mod classifier {
+    pub use redrive_replay::released::selection::ReplayClassifier;
     pub use redrive_replay::selection::classifier::{
-        MessageClassifier, ReplayClassifier, TimeSource, UnjudgedMessages, was_moved_by,
+        MessageClassifier, TimeSource, UnjudgedMessages, was_moved_by,
     };
 }
 
@@ -50,7 +51,9 @@ pub mod drain {
 }
 
 pub mod edit {
-    pub use redrive_replay::edit::{AppliedEdit, EditFailure, EditRecord, MessageEdit};
+    pub use redrive_replay::edit::{AppliedEdit, EditFailure, EditRecord};
+
+    pub use crate::released::replay_run::MessageEdit;
 }
 
 pub mod engine {
@@ -71,8 +74,9 @@ pub mod error_type {
 }
 
 pub mod export {
-    pub use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
+    pub use redrive_replay::inspection::export::ExportRules;
     pub use redrive_replay::released::built_in_frameworks::is_failure_header;
+    pub use redrive_replay::released::export::ExportedMessage;
 }
 
 pub mod failure {
@@ -124,7 +128,8 @@ pub mod plan {
     pub use redrive_replay::plan::{PlanInput, PlannedReplay};
 
     pub mod counts {
-        pub use redrive_replay::plan::counts::{SelectionCounter, SelectionCounts};
+        pub use redrive_replay::plan::counts::SelectionCounts;
+        pub use redrive_replay::released::selection::SelectionCounter;
     }
 
     pub mod duration {
@@ -158,7 +163,8 @@ pub mod plan {
 
     pub mod survey {
         pub use redrive_replay::cause::message_statistics::MessageHistogram;
-        pub use redrive_replay::plan::counts::{SelectionCounter as Survey, SelectionCounts as Summary};
+        pub use redrive_replay::plan::counts::SelectionCounts as Summary;
+        pub use redrive_replay::released::selection::SelectionCounter as Survey;
     }
 }
 
@@ -177,11 +183,12 @@ pub mod recovery {
     }
 
     pub mod signs {
-        pub use redrive_replay::recovery::usual_traffic::UsualTraffic;
+        pub use redrive_replay::released::recovery_timing::UsualTraffic;
     }
 
     pub mod timing {
-        pub use redrive_replay::recovery::timing::{AttemptResult, RecoveryAction, RecoveryTiming};
+        pub use redrive_replay::recovery::timing::{AttemptResult, RecoveryAction};
+        pub use redrive_replay::released::recovery_timing::RecoveryTiming;
     }
 
     pub mod traffic {
@@ -215,9 +222,8 @@ pub mod run {
 }
 
 pub mod selection {
-    pub use redrive_replay::selection::{
-        CompiledSelection, Criteria, Expression, ExpressionError, SelectionAnswer, UnjudgedBy,
-    };
+    pub use redrive_replay::released::selection::CompiledSelection;
+    pub use redrive_replay::selection::{Criteria, Expression, ExpressionError, SelectionAnswer, UnjudgedBy};
     pub use redrive_topology::topic::Pattern;
 
     pub mod attempts {
@@ -247,7 +253,8 @@ pub mod sketch {
 }
 
 pub mod statistics {
-    pub use redrive_replay::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
+    pub use redrive_replay::cause::message_statistics::MessageHistogram;
+    pub use redrive_replay::released::statistics::{MessageStatistics, MessageValues};
 }
 
 pub mod vhost_routes {

@@ -4,8 +4,9 @@
 
 pub mod changes {
     pub use redrive_topology::changes::{
-        AffectedPipelines, BrokerChange, BrokerEvent, ChangeAuthors, OwnWrites, PipelineObjects,
+        AffectedPipelines, BrokerChange, BrokerEvent, OwnWrites, PipelineObjects,
     };
+    pub use redrive_topology::released::changes::ChangeAuthors;
 }
 
 pub mod consumers {
@@ -26,7 +27,7 @@ pub mod diff {
         ComparisonInput, Diff, at_most_once_queues, client_contract, default_type_advice, diff,
         has_paused_retries, policy_count,
     };
-    pub use redrive_topology::mismatch::{SettingMismatch, queue_mismatches};
+    pub use redrive_topology::released::mismatch::{SettingMismatch, queue_mismatches};
 }
 
 pub mod drift {
@@ -54,7 +55,7 @@ pub mod import {
 }
 
 pub mod mismatch {
-    pub use redrive_topology::mismatch::{SettingMismatch, queue_mismatches};
+    pub use redrive_topology::released::mismatch::{SettingMismatch, queue_mismatches};
 }
 
 pub mod model {

@@ -150,7 +150,7 @@ fn counter(criteria: Criteria, target: ReplayTarget) -> SelectionCounter {
     let selection = CompiledSelection::new(criteria, false).expect("an expression");
     let wire = Wire { frame_max: 131_072, max_body: Some(1_000) };
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(|| FENCE.time));
-    SelectionCounter::new(classifier, "uid-1", FENCE, &["x-tenant-id".into()])
+    SelectionCounter::new(classifier, FENCE, &["x-tenant-id".into()])
 }
 
 fn plan(facts: &PreflightFacts, counter: Option<&SelectionCounter>) -> PlannedReplay {

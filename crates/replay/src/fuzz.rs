@@ -183,17 +183,18 @@ fn check_dead_letter(message: &Message) {
     context.attempts(message);
     MessageCopy::read(message, Fingerprint::of(message), CopyPlace::Settled, context);
     SearchableText::of(message, context, &EVERYTHING, 0);
-    let exported = ExportedMessage::new(message.clone(), &checked_cause(message), &EVERYTHING);
-    let line = serde_json::to_vec(&exported).expect("JSON");
+    let line = serde_json::to_vec(&to_exported(message.clone())).expect("JSON");
     assert_eq!(&ExportReader::new(1, false).read_line(&line).expect("an exported line").message, message);
+}
+
+fn to_exported(message: Message) -> ExportedMessage {
+    let variant = CauseVariant::read(&message, &checked_cause(&message), FrameworkTable::BUILT_IN);
+    ExportedMessage::of_variant(message, &variant, &EVERYTHING, FrameworkTable::BUILT_IN)
 }
 
 /// Each accepted line of an export is a message that a further export and restore leave as it is.
 pub fn exports(input: &[u8]) {
-    let to_line = |message: Message| {
-        let cause = checked_cause(&message);
-        serde_json::to_string(&ExportedMessage::new(message, &cause, &EVERYTHING)).expect("JSON")
-    };
+    let to_line = |message: Message| serde_json::to_string(&to_exported(message)).expect("JSON");
     let mut reader = ExportReader::new(1, false);
     for parsed in input.split(|byte| *byte == b'\n').filter_map(|line| reader.read_line(line).ok()) {
         if sqs::is_sqs_message(&parsed.message.properties) {

@@ -17,11 +17,8 @@ const HARMLESS: [&str; 3] = ["x-queue-mode", "x-queue-version", "x-queue-leader-
 /// An immutable setting that differs from the spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingMismatch {
-    #[doc(hidden)]
     pub key: String,
-    #[doc(hidden)]
     pub wanted: String,
-    #[doc(hidden)]
     pub found: String,
 }
 

@@ -89,7 +89,7 @@ pub(crate) fn headers(input: &[u8]) {
         if let MessageDecision::Publish { message, .. } = classifier.classify(message.clone(), FENCE) {
             assert!(published(&message.properties).len() <= 1_024 && message.routing_key.len() <= 255);
         }
-        let mut counter = SelectionCounter::new(classifier, "run", FENCE, &["tenant".to_owned()]);
+        let mut counter = SelectionCounter::new(classifier, FENCE, &["tenant".to_owned()]);
         counter.add(message.clone());
         let _ = counter.counts();
     }
@@ -124,7 +124,7 @@ pub(crate) fn bodies(input: &[u8]) {
             // The payload of Sneakers can be anything.
             assert!(!is_json(input) || is_json(&message.body) || input.starts_with(b"{\"error"));
         }
-        SelectionCounter::new(classifier, "run", FENCE, &[]).add(message);
+        SelectionCounter::new(classifier, FENCE, &[]).add(message);
     }
 }
 

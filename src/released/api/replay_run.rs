@@ -1,7 +1,7 @@
 //! The settings of a run as a public struct, which can't get further fields.
 
 use redrive_replay::dead_letter::compatibility::CompatibilityRules;
-use redrive_replay::edit::MessageEdit;
+use redrive_replay::edit;
 use redrive_replay::plan::preflight::RequestedRun;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::Criteria;
@@ -12,6 +12,10 @@ use redrive_topology::validate::Problem;
 use super::frozen::Frozen;
 use super::types::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec};
 use crate::resources::RunName;
+
+/// A checked `spec.to.edited`, with the settings for string headers and originals.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MessageEdit(edit::MessageEdit);
 
 /// A run as its resource describes it.
 #[derive(Clone, Debug, PartialEq)]
@@ -63,7 +67,7 @@ fn to_released(settings: RunSettings) -> ReplayRun {
         allow_body: settings.allow_body,
         audit_headers: settings.audit_headers,
         rewriting: settings.rewriting,
-        edit: settings.edit,
+        edit: settings.edit.map(MessageEdit),
         compatibility: settings.compatibility,
         pace: settings.pace,
         is_adaptive: settings.is_adaptive,

@@ -246,7 +246,7 @@ pub(crate) fn build_counter(
     fence: RunFence,
 ) -> Result<SelectionCounter, ExpressionError> {
     let classifier = build_classifier(run, max_header_size)?;
-    Ok(SelectionCounter::new(classifier, &run.rewriting.run, fence, &run.audit_headers))
+    Ok(SelectionCounter::new(classifier, fence, &run.audit_headers))
 }
 
 pub(crate) fn build_classifier(

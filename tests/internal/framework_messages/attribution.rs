@@ -126,7 +126,8 @@ fn discard_leaves_a_message_that_only_bindings_attribute() {
 
 #[test]
 fn variant_id_of_an_export_selects_one_fault_and_the_cause_id_selects_all() {
-    use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
+    use redrive_replay::inspection::export::ExportRules;
+    use redrive_replay::released::export::ExportedMessage;
     let failed = |text: &str| message(&json!({"headers": {"x-error-message": text}}));
     let (lock, lost) = (failed("(1205, 'Lock wait timeout')"), failed("(2013, 'Lost connection')"));
     let rules = ExportRules { headers: None, with_bodies: false };

@@ -157,7 +157,7 @@ fn an_incompatible_message_moves_only_if_the_replay_allows_it(
     for is_allowed in [false, true] {
         let classifier =
             classifier(external("orders"), &json!({"expiration": "Keep", "allowIncompatible": is_allowed}));
-        let mut counter = SelectionCounter::new(classifier, "u", FENCE, &[]);
+        let mut counter = SelectionCounter::new(classifier, FENCE, &[]);
         counter.add(message(&dead_letter));
         counter.add(Message::default());
         let counts = counter.counts();

@@ -74,24 +74,20 @@ pub struct MessageValues {
 }
 
 impl MessageValues {
-    #[doc(hidden)]
     pub fn time(&self) -> Option<u64> {
         self.cause.time
     }
 
     /// The time of the first failure, before any retries.
-    #[doc(hidden)]
     pub fn first_time(&self) -> Option<u64> {
         self.cause.first_time
     }
 
-    #[doc(hidden)]
     pub fn cause(&self) -> &Cause {
         &self.cause.cause
     }
 
     /// `None` without [`MessageStatistics::with_variants`].
-    #[doc(hidden)]
     pub fn variant(&self) -> Option<&CauseVariant> {
         self.cause.variant.as_ref()
     }
@@ -114,7 +110,6 @@ pub struct MessageStatistics {
 
 impl MessageStatistics {
     /// `headers` are those whose values may be shown.
-    #[doc(hidden)]
     pub fn for_queue(context: FailureContext<'_>, headers: &[String], now: u64) -> Self {
         let names =
             ["origin".to_owned()].into_iter().chain(headers.iter().map(|name| format!("header {name}")));
@@ -133,43 +128,36 @@ impl MessageStatistics {
     }
 
     /// Counts the variants of each cause too.
-    #[doc(hidden)]
     pub fn with_variants(self) -> Self {
         Self { counts_variants: true, ..self }
     }
 
     /// All counted causes as rows, the largest first.
-    #[doc(hidden)]
     pub fn cause_groups(&self) -> Vec<CauseGroup> {
         self.causes.groups(&self.attributes)
     }
 
     /// All counted causes, the largest first.
-    #[doc(hidden)]
     pub fn all_causes(&self) -> Vec<CauseSummary> {
         self.causes.largest(usize::MAX, &[]).0
     }
 
     /// All counted causes with their error texts, the largest first.
-    #[doc(hidden)]
     pub fn cause_rows(&self) -> Vec<CauseRow> {
         self.causes.rows(usize::MAX)
     }
 
     /// When the first and the last dead letter of these causes failed for good.
-    #[doc(hidden)]
     pub fn dead_letter_times(&self, cause_ids: &[String]) -> Option<(u64, u64)> {
         self.causes.dead_letter_times(cause_ids)
     }
 
     /// Whether every message of these causes records when it failed.
-    #[doc(hidden)]
     pub fn has_failure_times(&self, cause_ids: &[String]) -> bool {
         cause_ids.iter().all(|id| self.causes.has_failure_times(id))
     }
 
     /// The largest variants of a cause; empty unless it has several.
-    #[doc(hidden)]
     pub fn variants(&self, cause_id: &str) -> Vec<VariantSummary> {
         self.causes.variants(cause_id)
     }

@@ -108,11 +108,8 @@ impl CauseGroup {
 /// What [`CauseStatistics`] counts of one message.
 #[derive(Clone)]
 pub struct CauseValues {
-    #[doc(hidden)]
     pub id: String,
-    #[doc(hidden)]
     pub cause: Cause,
-    #[doc(hidden)]
     pub variant: Option<CauseVariant>,
     /// When the message has failed, in seconds since 1970.
     pub time: Option<u64>,
@@ -126,7 +123,6 @@ pub struct CauseValues {
 
 impl CauseValues {
     /// The values of a message.
-    #[doc(hidden)]
     pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
         let message_id = message.properties.message_id.clone();
         let text = context.frameworks.error_message(message);
@@ -149,7 +145,6 @@ impl CauseValues {
     }
 
     /// Adds the variant of the same message.
-    #[doc(hidden)]
     pub fn with_variant(self, message: &Message, frameworks: &FrameworkTable) -> Self {
         if self.variant.is_some() {
             return self;
@@ -273,7 +268,6 @@ impl CauseStatistics {
         }
     }
 
-    #[doc(hidden)]
     pub fn has_failure_times(&self, cause_id: &str) -> bool {
         self.causes.get(cause_id).is_none_or(|counted| counted.has_failure_times)
     }
@@ -285,7 +279,6 @@ impl CauseStatistics {
     }
 
     /// The `most` largest causes, with their error texts.
-    #[doc(hidden)]
     pub fn rows(&self, most: usize) -> Vec<CauseRow> {
         let summaries = self.largest(most, &[]).0;
         let to_row = |one: &CauseSummary| {
@@ -296,7 +289,6 @@ impl CauseStatistics {
     }
 
     /// The largest variants of a cause; empty unless it has several.
-    #[doc(hidden)]
     pub fn variants(&self, cause_id: &str) -> Vec<VariantSummary> {
         let all = self.causes.get(cause_id).map(|counted| &counted.variants);
         let several = all.filter(|all| all.is_full || all.counted.len() > 1);
@@ -306,7 +298,6 @@ impl CauseStatistics {
     }
 
     /// All counted causes as rows, the largest first. A cause with several variants has its own row.
-    #[doc(hidden)]
     pub fn groups(&self, attributes: &[(String, ValueSketch)]) -> Vec<CauseGroup> {
         let all = self.largest(usize::MAX, attributes).0.into_iter().map(|summary| CauseGroup {
             ids: vec![summary.id.clone()],

@@ -37,7 +37,7 @@ fn cause_is_first_seen_at_its_first_own_failure(#[case] deaths: &[(&str, &str, u
         ..PipelineQueues::default()
     };
     let mut statistics = CauseStatistics::default();
-    statistics.add(CauseValues::of(&message, &queues), &[]);
+    statistics.add(CauseValues::read(&message, FailureContext::built_in(&queues)), &[]);
     let summary = statistics.largest(1, &[]).0.remove(0);
     assert_eq!(summary.times, Some((START + first, START + 900)));
     assert_eq!(statistics.dead_letter_times(&[summary.id]), Some((START + 900, START + 900)));
@@ -51,7 +51,7 @@ fn groups(texts: impl IntoIterator<Item = String>) -> Vec<CauseGroup> {
     let mut statistics = CauseStatistics::default();
     for message in texts.into_iter().map(|text| failed(&text, "")) {
         statistics.add(
-            CauseValues::of(&message, &PipelineQueues::default())
+            CauseValues::read(&message, FailureContext::built_in(&PipelineQueues::default()))
                 .with_variant(&message, FrameworkTable::BUILT_IN),
             &[],
         );

@@ -55,18 +55,13 @@ pub fn is_protected_header(name: &str) -> bool {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageEdit {
     /// `None` removes the header.
-    #[doc(hidden)]
     pub headers: BTreeMap<String, Option<String>>,
-    #[doc(hidden)]
     pub patch: Option<JsonPatch>,
     /// The types of Redrive's own headers, unless the framework of a message accepts fewer.
-    #[doc(hidden)]
     pub header_types: HeaderTypes,
     /// `None` if the run keeps no originals, or the caller archives them.
-    #[doc(hidden)]
     pub originals_queue: Option<String>,
     /// Whether that queue is the pipeline's own parking lot.
-    #[doc(hidden)]
     pub uses_parking_lot: bool,
 }
 
@@ -117,12 +112,10 @@ pub struct AppliedChanges {
 }
 
 impl MessageEdit {
-    #[doc(hidden)]
     pub fn has_changes(&self) -> bool {
         self.patch.is_some() || !self.headers.is_empty()
     }
 
-    #[doc(hidden)]
     pub fn preview(
         &self,
         message: &Message,
@@ -164,7 +157,6 @@ impl MessageEdit {
     }
 
     /// After an error, the message may be partly edited.
-    #[doc(hidden)]
     pub fn apply(&self, message: &mut Message) -> Result<(), EditFailure> {
         if self.headers.contains_key(RESERVED_HEADER) && has_reserved_header(&message.properties) {
             return Err(EditFailure::HeaderType);
@@ -195,7 +187,6 @@ impl MessageEdit {
         Ok(())
     }
 
-    #[doc(hidden)]
     pub fn to_record(&self, original: &Message, edited: &Message) -> EditRecord {
         let hash = |body: &[u8]| self.patch.as_ref().map(|_| format!("{:x}", Sha256::digest(body)));
         EditRecord {

@@ -78,7 +78,7 @@ pub struct UnfinishedDiscard {
 }
 
 /// The permitted parts of a message, and the names of the omitted headers.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ExportedMessage {
     /// Without its body and the omitted headers.
     message: Message,
@@ -90,15 +90,12 @@ pub struct ExportedMessage {
     /// `None` if the pipeline does not permit it.
     body: Option<Vec<u8>>,
     /// The position in its export, from 1. Together with `last` it reveals missing lines.
-    #[doc(hidden)]
     pub sequence: Option<u64>,
-    #[doc(hidden)]
     pub last: bool,
 }
 
 impl ExportedMessage {
     /// The line of a message.
-    #[doc(hidden)]
     pub fn of_variant(
         mut message: Message,
         variant: &CauseVariant,
@@ -133,7 +130,6 @@ impl ExportedMessage {
     }
 
     /// Adds the fingerprint of the message as it was read. The caller of [`Self::of_variant`] may have edited the message.
-    #[doc(hidden)]
     pub fn with_fingerprint(self, fingerprint: Fingerprint) -> Self {
         Self { fingerprint: Some(fingerprint), ..self }
     }

@@ -89,10 +89,8 @@ pub struct SelectionCounter {
     fence: RunFence,
     counts: SelectionCounts,
     /// The broker of the counted messages.
-    #[doc(hidden)]
     pub broker: BrokerKind,
     /// Empty unless the run replays a FIFO queue.
-    #[doc(hidden)]
     pub groups: SeenGroups,
     discarded_groups: DiscardedGroups,
     remarks: RemarkCounts,
@@ -110,7 +108,7 @@ pub struct SelectionCounter {
 impl SelectionCounter {
     /// `headers` are those whose values may be shown.
     #[must_use]
-    pub fn new(classifier: ReplayClassifier, _run: &str, fence: RunFence, headers: &[String]) -> Self {
+    pub fn new(classifier: ReplayClassifier, fence: RunFence, headers: &[String]) -> Self {
         let statistics =
             MessageStatistics::for_queue(classifier.failure_context(), headers, fence.time).with_variants();
         Self {
@@ -137,7 +135,6 @@ impl SelectionCounter {
         Self { failure_route, ..self }
     }
 
-    #[doc(hidden)]
     pub fn with_capacity(self, capacity: usize) -> Self {
         Self { capacity, ..self }
     }
@@ -156,7 +153,6 @@ impl SelectionCounter {
     }
 
     /// Adds a message as if the selection listed its fingerprint. `cause` includes the variant.
-    #[doc(hidden)]
     pub fn add_listed(&mut self, mut message: Message, fingerprint: Fingerprint, cause: &CauseValues) {
         let count_headers = |message: &Message| message.properties.headers.as_ref().map(BTreeMap::len);
         let headers_before = count_headers(&message);
@@ -175,13 +171,11 @@ impl SelectionCounter {
     }
 
     /// Counts a message that belongs to another replay as not selected.
-    #[doc(hidden)]
     pub fn add_withheld(&mut self) {
         self.add_unlisted(self.counts.examined + 1);
     }
 
     /// Counts the rest of the `read` messages as not selected, after [`Self::add_listed`] has got all listed ones.
-    #[doc(hidden)]
     pub fn add_unlisted(&mut self, read: u64) {
         let unlisted = read.saturating_sub(self.counts.examined);
         self.counts.examined += unlisted;
@@ -259,7 +253,6 @@ impl SelectionCounter {
     }
 
     /// The settings that the broker of the counted messages can't apply.
-    #[doc(hidden)]
     pub fn check_settings(
         &self,
         target: &ReplayTarget,
@@ -299,7 +292,6 @@ impl SelectionCounter {
     }
 
     /// The findings about groups and writers. `ready` is the depth of the queue.
-    #[doc(hidden)]
     pub fn findings(
         &self,
         ready: Option<u64>,
@@ -325,7 +317,6 @@ impl SelectionCounter {
     }
 
     /// What the selection has assumed, or has not found.
-    #[doc(hidden)]
     pub fn selection_findings(&self) -> Vec<PreflightFinding> {
         let warnings = self.classifier.selection().warnings(self.broker.capabilities().words);
         warnings
@@ -335,7 +326,6 @@ impl SelectionCounter {
     }
 
     /// Lets a discard continue behind the visible messages of its groups.
-    #[doc(hidden)]
     pub fn cover_long_groups(&mut self, criteria: &Criteria, limit: Option<u64>) {
         let is_bounded = criteria.is_list() || limit.is_some_and(|limit| limit <= self.counts.matching);
         if let Some(groups) = self.discarded_groups.to_planned().filter(|_| !is_bounded) {
@@ -343,14 +333,12 @@ impl SelectionCounter {
         }
     }
 
-    #[doc(hidden)]
     pub fn partial_discard_finding(&self, limit: Option<u64>) -> Option<PreflightFinding> {
         let is_limited = limit.is_some_and(|limit| limit < self.counts.matching);
         self.discarded_groups.finding(self.counts.examined, is_limited, !self.groups.is_empty())
     }
 
     /// The selected messages, or the first `limit` if they exceed an exact plan. `None` if `limit` exceeds it too.
-    #[doc(hidden)]
     pub fn planned_messages(&self, limit: Option<u64>) -> Option<PlannedMessages> {
         let sizes = [self.counts.matching].into_iter().chain(limit);
         let size = sizes.flat_map(usize::try_from).find(|size| *size <= self.capacity)?;
@@ -358,18 +346,15 @@ impl SelectionCounter {
     }
 
     /// The selected messages so far that can move, up to the size of an exact plan.
-    #[doc(hidden)]
     pub fn movable(&self) -> usize {
         self.movable.len()
     }
 
-    #[doc(hidden)]
     pub fn route_notes(&self, queue: &str) -> Vec<RouteNote> {
         self.classifier.queues().queue_routes().notes(queue)
     }
 
     /// The messages that would go to the target.
-    #[doc(hidden)]
     pub fn outgoing(&self) -> &OutgoingMessages {
         &self.outgoing
     }

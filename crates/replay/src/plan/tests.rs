@@ -72,7 +72,7 @@ fn death(reason: &str) -> (&'static str, HeaderValue) {
 }
 
 fn count(criteria: Criteria, queue: impl IntoIterator<Item = Message>) -> SelectionCounter {
-    let mut counter = SelectionCounter::new(classifier(criteria), "", FENCE, &[]);
+    let mut counter = SelectionCounter::new(classifier(criteria), FENCE, &[]);
     queue.into_iter().for_each(|message| counter.add(message));
     counter
 }

@@ -87,7 +87,6 @@ pub struct RecoveryTiming {
 
 impl RecoveryTiming {
     /// For consumers that commit offsets. A commit also passes each failed record.
-    #[doc(hidden)]
     pub fn for_offsets() -> Self {
         Self { counts_offsets: true, usual_acknowledgements: 1, most_acknowledgements: 1, ..Self::default() }
     }
@@ -131,7 +130,6 @@ impl RecoveryTiming {
     }
 
     /// Learns from the dead letters how consumers report a failure. `retries` are those that consumers publish.
-    #[doc(hidden)]
     pub fn learn_acknowledgements(&mut self, census: &DeadLetterCensus, retries: u64) {
         if self.counts_offsets {
             return;
@@ -188,7 +186,6 @@ impl RecoveryTiming {
     }
 
     /// Lets the next success count as the end of an outage that an earlier process has seen.
-    #[doc(hidden)]
     pub fn assume_failing(&mut self) {
         self.health.failing_from.get_or_insert(u64::MAX);
     }
@@ -200,7 +197,6 @@ impl RecoveryTiming {
     }
 
     /// Reads the DLQ again, without changing the pause.
-    #[doc(hidden)]
     pub fn forget_count(&mut self) {
         self.last_count = None;
     }
@@ -243,7 +239,6 @@ impl RecoveryTiming {
         running + self.most_acknowledgements * ended
     }
 
-    #[doc(hidden)]
     pub fn read_time(&self) -> Duration {
         self.read_time
     }
@@ -255,7 +250,6 @@ impl RecoveryTiming {
     }
 
     /// The due messages, unless the DLQ has changed or another message has become due since the last read.
-    #[doc(hidden)]
     pub fn current_due(&self, now: u64) -> Option<u64> {
         let is_current =
             |last: &LastCount| last.changed.is_none() && last.count.next_due.is_none_or(|due| now < due);
@@ -263,7 +257,6 @@ impl RecoveryTiming {
     }
 
     /// The pause that slow reads need, if it is longer than the usual one. The end of an outage never waits for it.
-    #[doc(hidden)]
     pub fn pause_for_reads(&self) -> Option<Duration> {
         let applies = self.lacks_budget && !self.pause.length.is_zero();
         Some(self.read_time * PAUSE_PER_READ)

@@ -34,7 +34,6 @@ impl UsualTraffic {
 
     /// As [`Self::add`], but after the first minute it skips the figures of an outage. Consumers that publish their own
     /// retries multiply the rate then.
-    #[doc(hidden)]
     pub fn add_unless_failing(&mut self, per_second: f64, traffic: &TrafficHistory, now: u64) {
         let window = traffic
             .before(WINDOW)
@@ -48,7 +47,6 @@ impl UsualTraffic {
     }
 
     /// Looks for a new peak.
-    #[doc(hidden)]
     pub fn add_counters(&mut self, sample: TrafficSample) {
         self.minute_began.take_if(|first| first.time < self.replay_ends || !sample.continues(first));
         let first = *self.minute_began.get_or_insert(sample);
@@ -75,7 +73,6 @@ impl UsualTraffic {
     }
 
     /// The limit of a rule without a pace: twice the usual traffic, or the room between that traffic and the peak.
-    #[doc(hidden)]
     pub fn default_limit(&self) -> u32 {
         let median = self.median();
         let by_traffic =
@@ -85,7 +82,6 @@ impl UsualTraffic {
 
     /// The limit after messages have begun to fail at a rate. `None` if the rate is too small a part of the traffic to
     /// explain that: a dependency that fails again and again would otherwise bring recovery to a halt.
-    #[doc(hidden)]
     pub fn limit_below(&self, harmful: u32) -> Option<u32> {
         let lowest = (self.median() as u32 / RATE_FACTOR.pow(2)).max(1);
         (harmful > lowest).then(|| (harmful / RATE_FACTOR).max(lowest))

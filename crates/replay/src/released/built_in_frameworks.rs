@@ -1,12 +1,10 @@
 //! Released functions that read messages without a user's row in the table of frameworks. They are not deprecated,
 //! because their successors are private. `tests/fast/structure.rs` checks that only tests call them.
 
-use crate::cause::message_statistics::MessageStatistics;
-use crate::cause::{Cause, CauseValues, CauseVariant};
+use crate::cause::{Cause, CauseVariant};
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::FrameworkTable;
-use crate::inspection::export::{ExportRules, ExportedMessage};
 use crate::message::Message;
 
 /// The type of the error.
@@ -82,38 +80,10 @@ impl Cause {
 }
 
 #[doc(hidden)]
-impl CauseValues {
-    /// The values of a dead letter.
-    #[must_use]
-    pub fn of(message: &Message, queues: &PipelineQueues) -> Self {
-        Self::read(message, FailureContext::built_in(queues))
-    }
-}
-
-#[doc(hidden)]
 impl CauseVariant {
     /// The variant of a dead letter with this cause.
     #[must_use]
     pub fn of(message: &Message, cause: &Cause) -> Self {
         Self::read(message, cause, FrameworkTable::BUILT_IN)
-    }
-}
-
-#[doc(hidden)]
-impl ExportedMessage {
-    /// The line of a message.
-    #[must_use]
-    pub fn new(message: Message, cause: &Cause, rules: &ExportRules) -> Self {
-        let variant = CauseVariant::of(&message, cause);
-        Self::of_variant(message, &variant, rules, FrameworkTable::BUILT_IN)
-    }
-}
-
-#[doc(hidden)]
-impl MessageStatistics {
-    /// `headers` are those whose values may be shown.
-    #[must_use]
-    pub fn new(queues: PipelineQueues, headers: &[String], now: u64) -> Self {
-        Self::for_queue(FailureContext::built_in(&queues), headers, now)
     }
 }

@@ -6,12 +6,10 @@ use crate::framework::FrameworkTable;
 use crate::message::Message;
 use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, TargetCounts, TargetSample};
 use crate::recovery::count::{DeadLetterCensus, RecoveryCount};
-use crate::recovery::timing::{AttemptResult, RecoveryTiming};
-use crate::recovery::usual_traffic::UsualTraffic;
+use crate::released::selection::ReplayClassifier;
 use crate::results::progress::FinishedMessages;
 use crate::selection::Criteria;
 use crate::selection::attempts::{AttemptRule, MessageAttempts, MessageSchedule, NextAttempt};
-use crate::selection::classifier::ReplayClassifier;
 use crate::selection::schedule::{MessageScheduler, RecoveryContext, RecoverySchedule};
 use crate::settings::RunPace;
 use crate::settings::thresholds::EARLY_REPEATS;
@@ -69,25 +67,8 @@ impl RecoveryCount {
     #[deprecated = "does not count the reasons for giving up"]
     pub fn add(&mut self, message: Message, classifier: &mut ReplayClassifier, now: u64) {
         let mut census = DeadLetterCensus { count: *self, ..DeadLetterCensus::default() };
-        census.add(message, false, classifier, now);
+        census.add(message, false, &mut classifier.inner, now);
         *self = census.count;
-    }
-}
-
-#[doc(hidden)]
-impl RecoveryTiming {
-    #[deprecated = "use `on_replay_created` and `on_replay_ended`"]
-    pub fn resume(&mut self, created: u64, _excused_since: Option<u64>, result: AttemptResult, _now: u64) {
-        self.on_replay_created(created);
-        self.on_replay_ended(result, created);
-    }
-}
-
-#[doc(hidden)]
-impl UsualTraffic {
-    #[deprecated = "the limit does not depend on retries"]
-    pub fn rate_limit(&self, _has_retries: bool) -> u32 {
-        self.default_limit()
     }
 }
 

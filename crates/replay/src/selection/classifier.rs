@@ -176,34 +176,28 @@ impl ReplayClassifier {
         Self { compatibility, ..self }
     }
 
-    #[doc(hidden)]
     pub fn with_edit(self, edit: Option<MessageEdit>) -> Self {
         Self { edit, ..self }
     }
 
-    #[doc(hidden)]
     pub fn ending_at(self, end_offsets: Option<EndOffsets>) -> Self {
         Self { end_offsets, ..self }
     }
 
-    #[doc(hidden)]
     pub fn in_groups(self, groups: Option<GroupScope>) -> Self {
         Self { groups, ..self }
     }
 
     /// Whether a record has arrived after the plan. False in a queue, which has no offsets.
-    #[doc(hidden)]
     pub fn is_beyond_end(&self, message: &Message) -> bool {
         self.end_offsets.as_ref().is_some_and(|end| end.includes(message) != Some(true))
     }
 
-    #[doc(hidden)]
     pub fn with_recovery(self, recovery: RecoveryContext) -> Self {
         Self { recovery, ..self }
     }
 
     /// `None` for a user's replay.
-    #[doc(hidden)]
     pub fn scheduler(&self, now: u64) -> Option<MessageScheduler<'_>> {
         let criteria = self.selection.criteria();
         let frameworks = self.failure_context().frameworks;
@@ -216,7 +210,6 @@ impl ReplayClassifier {
         })
     }
 
-    #[doc(hidden)]
     pub fn within(mut self, scope: Option<PlanScope>) -> Self {
         if matches!(scope, Some(PlanScope::Exact(_))) {
             // The plan has left out the old messages.
@@ -253,7 +246,6 @@ impl ReplayClassifier {
         self.selection.queues()
     }
 
-    #[doc(hidden)]
     pub fn failure_context(&self) -> FailureContext<'_> {
         self.selection.failure_context()
     }

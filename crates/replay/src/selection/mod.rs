@@ -179,7 +179,6 @@ impl CompiledSelection {
 
     /// A discard never selects a message only by its earlier cause id, which several causes can share, or only by
     /// bindings, which can change after the plan.
-    #[doc(hidden)]
     pub fn for_discard(self, is_for_discard: bool) -> Self {
         Self { is_for_discard, ..self }
     }
@@ -188,17 +187,14 @@ impl CompiledSelection {
         self.is_for_discard
     }
 
-    #[doc(hidden)]
     pub fn with_frameworks(self, frameworks: FrameworkTable) -> Self {
         Self { frameworks, ..self }
     }
 
-    #[doc(hidden)]
     pub fn failure_context(&self) -> FailureContext<'_> {
         FailureContext { queues: self.queues(), frameworks: &self.frameworks }
     }
 
-    #[doc(hidden)]
     pub fn set_queues(&mut self, queues: PipelineQueues) {
         self.criteria.queues = queues;
     }
@@ -215,7 +211,6 @@ impl CompiledSelection {
     }
 
     /// Whether the next message of one read of the queue is selected.
-    #[doc(hidden)]
     pub fn select_next(&mut self, parsed: &ParsedMessage<'_>, fence: RunFence) -> SelectionAnswer {
         if let Some(id) = &parsed.message.properties.message_id {
             self.notes.unseen_ids.remove(id);
@@ -247,7 +242,6 @@ impl CompiledSelection {
     }
 
     /// About the messages that [`Self::select_next`] has seen.
-    #[doc(hidden)]
     pub fn warnings(&self, words: BrokerWords) -> Vec<SelectionWarning> {
         self.notes.warnings(words)
     }
@@ -260,7 +254,6 @@ impl CompiledSelection {
     }
 
     /// The listed fingerprints for which [`Self::select_next`] has seen no message.
-    #[doc(hidden)]
     pub fn missing_fingerprints(&self) -> u64 {
         self.fingerprints.values().copied().map(u64::from).sum()
     }

@@ -68,7 +68,6 @@ impl CompiledSelection {
     }
 
     /// The only source of the queue, for a consumer's copy that names none.
-    #[doc(hidden)]
     pub fn assumed_source(&self, message: &Message) -> Option<String> {
         missing_target(message, &self.frameworks).filter(|why| *why == MissingTarget::Unrecorded)?;
         let [source] = <[String; 1]>::try_from(self.queues().queue_routes().work_queues).ok()?;

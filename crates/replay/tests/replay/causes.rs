@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_replay::cause::Cause;
-use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
+use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use redrive_replay::released::built_in_frameworks;
+use redrive_replay::released::export::ExportedMessage;
+use redrive_replay::released::statistics::MessageStatistics;
 use rstest::rstest;
 use serde_json::{Value, json};
 

@@ -61,13 +61,11 @@ impl ChangeAuthors {
 
     /// The user who deleted an object. Ignores creations, because a read can show the deletion before its event
     /// arrives.
-    #[doc(hidden)]
     pub fn of_missing(&self, object: &str) -> Option<String> {
         self.find(object).filter(|user| !user.is_creation).map(|user| user.name.to_string())
     }
 
     /// Forgets the author of an object that Redrive has written since.
-    #[doc(hidden)]
     pub fn forget(&mut self, change: &BrokerChange) {
         self.last.remove(&change.to_string());
     }
@@ -80,7 +78,6 @@ impl ChangeAuthors {
     }
 
     /// The user who last wrote a policy.
-    #[doc(hidden)]
     pub fn of_policy(&self, name: &str) -> Option<String> {
         self.of(&BrokerChange::PolicySet(name.to_owned()).to_string())
     }
@@ -172,7 +169,7 @@ mod tests {
     #[test]
     #[allow(deprecated, reason = "tests a released method")]
     fn policy_author_is_found_by_the_quoted_name_in_a_message() {
-        let mut authors = ChangeAuthors::default();
+        let mut authors = crate::released::changes::ChangeAuthors::default();
         authors.record(&event(BrokerChange::PolicySet("wild\"card".to_owned()), "eve"));
         authors.record(&event(BrokerChange::PolicySet("card".to_owned()), "bob"));
         let text = "policy \"wild\\\"card\" sets expires to 60000, which deletes the queue";

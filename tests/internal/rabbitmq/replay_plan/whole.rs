@@ -64,12 +64,8 @@ async fn plan_to(
     keep_expiration: bool,
 ) -> PlannedReplay {
     let fence = RunFence { count: u64::from(v.ready("dlq").await), time: now() + 1_000 };
-    let mut counter = SelectionCounter::new(
-        classifier(criteria, target, keep_expiration),
-        "uid",
-        fence,
-        &["x-tenant-id".into()],
-    );
+    let mut counter =
+        SelectionCounter::new(classifier(criteria, target, keep_expiration), fence, &["x-tenant-id".into()]);
     examine(v, "dlq", 1_000, |message| counter.add(message)).await.unwrap();
     let facts = observe(v, "dlq", target).await;
     let pace = RunPace { per_second: 10, batch: 5, pause: Duration::from_secs(1), ramp: None, window: 500 };

@@ -9,8 +9,9 @@ use crate::message::{HeaderValue, Properties};
 
 fn to_line(message: &Message) -> String {
     let cause = Cause::of(message, &PipelineQueues::default());
+    let variant = CauseVariant::of(message, &cause);
     let rules = ExportRules { headers: None, with_bodies: true };
-    let exported = ExportedMessage::new(message.clone(), &cause, &rules);
+    let exported = ExportedMessage::of_variant(message.clone(), &variant, &rules, FrameworkTable::BUILT_IN);
     serde_json::to_string(&exported.with_fingerprint(Fingerprint::of(message))).expect("JSON")
 }
 

@@ -63,7 +63,7 @@ fn replay(criteria: Criteria) -> ReplayClassifier {
 /// The number of selected messages, and the findings.
 fn plan(classifier: ReplayClassifier, messages: Vec<Message>, ready: u64) -> (u64, Vec<&'static str>) {
     let criteria = classifier.selection().criteria().clone();
-    let mut counter = SelectionCounter::new(classifier, "", PLANNED, &[]);
+    let mut counter = SelectionCounter::new(classifier, PLANNED, &[]);
     messages.into_iter().for_each(|message| counter.add(message));
     let findings = counter.findings(Some(ready), &criteria, SettingNames::Fields);
     (counter.counts().matching, findings.iter().map(|finding| finding.check).collect())
@@ -122,7 +122,7 @@ fn discard_warns_if_it_may_leave_a_part_of_a_group(
     #[case] limit: Option<u64>,
     #[case] warns: bool,
 ) {
-    let mut counter = SelectionCounter::new(classifier(criteria, ReplayTarget::Discard), "", PLANNED, &[]);
+    let mut counter = SelectionCounter::new(classifier(criteria, ReplayTarget::Discard), PLANNED, &[]);
     group("a", seen).into_iter().chain(group("b", 2)).for_each(|message| counter.add(message));
     assert_eq!(counter.partial_discard_finding(limit).is_some(), warns);
 }
@@ -139,7 +139,7 @@ fn discard_covers_the_unseen_rest_of_a_long_group(
     #[case] covers: bool,
 ) {
     let mut counter =
-        SelectionCounter::new(classifier(criteria.clone(), ReplayTarget::Discard), "", PLANNED, &[]);
+        SelectionCounter::new(classifier(criteria.clone(), ReplayTarget::Discard), PLANNED, &[]);
     group("a", seen).into_iter().for_each(|message| counter.add(message));
     counter.cover_long_groups(&criteria, limit);
     assert_eq!(counter.groups.planned_names().is_some(), covers);

@@ -95,7 +95,6 @@ impl QueueCounts {
         })
     }
 
-    #[doc(hidden)]
     pub fn total(self) -> u64 {
         self.visible.saturating_add(self.hidden).saturating_add(self.delayed)
     }

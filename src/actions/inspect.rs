@@ -21,6 +21,7 @@ use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::{SearchGaps, SearchMatch, TextSearch};
 use redrive_replay::inspection::story::{CopyPlace, StoryEvidence};
 use redrive_replay::message::body::schema;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, death};
 use redrive_replay::settings::setting_names::SettingNames;
@@ -105,7 +106,7 @@ pub(crate) async fn inspect(
 }
 
 async fn read_retries(queue: &ReadableQueue, broker: &dyn Broker) -> RetryCount {
-    if broker.capabilities().has_collector {
+    if broker.capabilities().kind == BrokerKind::Nats {
         return count_consumer_retries(broker, &queue.name).await;
     }
     let pipeline = queue.pipeline.as_deref();

@@ -7,6 +7,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_replay::message::broker::BrokerKind;
 
 pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues, count_consumer_retries};
 use crate::resources::{QueueRole, RetryMode, RetryPipeline};
@@ -42,7 +43,7 @@ pub(crate) fn count_retries(
     by_routes: impl FnOnce() -> RetryCount,
 ) -> RetryCount {
     let Some(pipeline) = pipeline.filter(|pipeline| !needs_routes(pipeline)) else { return by_routes() };
-    if pipeline.spec.broker.capabilities().has_collector {
+    if pipeline.spec.broker.capabilities().kind == BrokerKind::Nats {
         return retries_of_consumer(depths.get(&pipeline.spec.source.queue.name).copied());
     }
     match pipeline.spec.mode() {
@@ -107,13 +108,12 @@ pub(crate) fn shows_all_failures(room: FillLevel, retries: RetryCount) -> bool {
 /// The retrying messages that a search of the pipeline's dead letters leaves out.
 pub(crate) fn unsearched_retries(pipeline: &RetryPipeline) -> Option<String> {
     let words = pipeline.spec.broker.capabilities().words;
+    let broker = pipeline.spec.broker.capabilities().kind;
     let place = match pipeline.spec.mode() {
         RetryMode::Broker | RetryMode::Application => format!("the retry {}", words.queues),
         RetryMode::Native => format!("the {}", words.work_queue),
-        RetryMode::None if pipeline.spec.broker.capabilities().has_leased_reads => {
-            format!("the {}", words.work_queue)
-        }
-        RetryMode::None if pipeline.spec.broker.capabilities().has_collector => "the stream".to_owned(),
+        RetryMode::None if broker == BrokerKind::Sqs => format!("the {}", words.work_queue),
+        RetryMode::None if broker == BrokerKind::Nats => "the stream".to_owned(),
         RetryMode::None if pipeline.spec.has_external_dlq() => {
             format!("any retry {} of the application", words.queues)
         }

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use console::Term;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::sqs::format::address::SqsAddress;
 
 use self::address::GivenAddress;
@@ -457,7 +458,7 @@ pub(super) fn check_message_ids(broker: Capabilities, ids: &[String]) -> Result<
     let is_position = |id: &str| {
         id.split_once(':').is_some_and(|(partition, offset)| is_number(partition) && is_number(offset))
     };
-    match ids.iter().find(|id| broker.has_ledger && !is_position(id)) {
+    match ids.iter().find(|id| broker.kind == BrokerKind::Kafka && !is_position(id)) {
         Some(id) => Err(BrokerAccessError::NotPosition(id.clone())),
         None => Ok(()),
     }

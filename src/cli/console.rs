@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use kube::config::Kubeconfig;
 use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::names::shell_word;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -173,7 +174,7 @@ fn broker_source(
     let allows_unknown = arguments.allow_unknown_settings;
     access.refuse_flags([(
         "--allow-unknown-settings",
-        allows_unknown && !access.capabilities().has_exchanges,
+        allows_unknown && access.capabilities().kind != BrokerKind::RabbitMq,
     )])?;
     let restore = move |archive: &str, vhost: &str, queue: &str| {
         access.command_with(&["restore", archive], vhost, queue).to_string()

@@ -14,6 +14,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use manifest::ImportedManifest;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
 use redrive_topology::observed::{BrokerFacts, Observed};
@@ -237,7 +238,7 @@ fn load(
         return Ok((ImportSettings::new(arguments, vhost)?, facts, observed, QueueClients::default()));
     }
     let access = arguments.broker.clone().or_environment();
-    if !access.capabilities().has_exchanges {
+    if access.capabilities().kind != BrokerKind::RabbitMq {
         return Err(BrokerAccessError::NeedsRabbitMq.into());
     }
     let vhost = arguments.vhost.clone().or_else(|| access.vhost());

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::message::broker::BrokerKind;
 use tokio_util::sync::CancellationToken;
 
 use super::CommandError;
@@ -173,7 +174,7 @@ impl QueueAccess {
         }
         let (mut queue, broker, pipeline) = self.source.find(access, cluster, check).await?;
         let capabilities = broker.endpoint.capabilities();
-        if !capabilities.has_exchanges {
+        if capabilities.kind != BrokerKind::RabbitMq {
             let flags = [
                 ("--lift-delivery-limit", self.lift_delivery_limit),
                 ("--allow-unknown-settings", self.allow_unknown_settings),

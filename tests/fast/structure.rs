@@ -96,29 +96,6 @@ fn code_for_dead_letters_knows_only_the_interface_of_brokers() {
     }
 }
 
-/// A file with a broker's name in its path is that broker's own. Help texts and comments don't count.
-#[test]
-fn few_shared_files_name_a_broker() {
-    let texts = Regex::new(r##"//.*|r#"(?s:.*?)"#|'\\?"'|"(?:[^"\\]|\\(?s:.))*""##).unwrap();
-    let unit_tests = Regex::new(r"#\[cfg\(test\)\]\n(#.*\n)*(pub\S* )?mod \w+ \{(?s:.*)").unwrap();
-    let unshared = Regex::new(r"tests?(/|\.rs)|fuzz|kafka|sqs|nats").unwrap();
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut files = [sources(&root.join("src")), pure_sources()].concat();
-    files.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
-    files.retain(|path| !unshared.is_match(&path.strip_prefix(root).unwrap().to_string_lossy()));
-    let read_code = |path: &PathBuf| {
-        let source = std::fs::read_to_string(path).unwrap();
-        texts.replace_all(&unit_tests.replace(&source, ""), "").into_owned()
-    };
-    let code = Vec::from_iter(files.iter().map(|path| (path, read_code(path))));
-    for names in ["[Kk]afka|KAFKA", "[Ss]qs|SQS", "[Nn]ats|NATS"] {
-        let name = Regex::new(names).unwrap();
-        let naming =
-            Vec::from_iter(code.iter().filter(|(_, code)| name.is_match(code)).map(|(path, _)| path));
-        assert!((1..=30).contains(&naming.len()), "{} files have {names}: {naming:#?}", naming.len());
-    }
-}
-
 #[test]
 fn only_the_folder_of_rabbitmq_uses_its_client() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");

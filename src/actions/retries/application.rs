@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::routes::roles::RouteRole;
 use tokio::time::Instant;
 
@@ -86,13 +87,16 @@ impl ApplicationRetries {
         if !pipeline.is_none_or(needs_routes) {
             return;
         }
-        if broker.capabilities().has_leased_reads {
-            self.count = Err(RetryCountError::InWorkQueue);
-            return;
-        }
-        if broker.capabilities().has_collector {
-            self.count = count_consumer_retries(broker, dlq).await;
-            return;
+        match broker.capabilities().kind {
+            BrokerKind::Sqs => {
+                self.count = Err(RetryCountError::InWorkQueue);
+                return;
+            }
+            BrokerKind::Nats => {
+                self.count = count_consumer_retries(broker, dlq).await;
+                return;
+            }
+            BrokerKind::RabbitMq | BrokerKind::Kafka => {}
         }
         if self.routes_read.is_none_or(|time| time.elapsed() >= MAX_ROUTES_AGE) {
             self.queues = broker.discover(vhost).await.ok().and_then(|queues| {

@@ -10,6 +10,7 @@ use redrive_replay::inspection::story::{
     CopyHistory, CopyPlace, MAX_MATCHES, MessageCopy, RecordedMove, StoryActor, StoryEventKind, StoryEvidence,
 };
 use redrive_replay::message::Message;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::words::BrokerWords;
 use serde_json::Value;
@@ -92,7 +93,7 @@ impl StoryCollector {
     fn matches_message(&mut self, queue: &ReadableQueue, message: &Message, place: &CopyPlace) -> bool {
         // A kept record has the id of its position among the originals.
         let has_own_id = !matches!(place, CopyPlace::Originals(_))
-            || !Capabilities::of_message(&message.properties).has_ledger;
+            || BrokerKind::of(&message.properties) != BrokerKind::Kafka;
         let id = message.properties.message_id.as_ref().filter(|_| has_own_id);
         self.query.message_id.as_ref().is_none_or(|wanted| Some(wanted) == id)
             && self

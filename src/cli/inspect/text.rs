@@ -5,6 +5,7 @@ mod causes;
 use std::fmt::Write as _;
 
 use redrive_replay::framework::{CustomFrameworkRow, FrameworkColumn};
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::names::counted;
 
 use super::commands::InspectCommands;
@@ -280,7 +281,7 @@ fn sample(out: &mut String, position: u64, message: &MessageSample, capabilities
     message.stream_sequence.iter().for_each(|sequence| row("sequence", &sequence.to_string()));
     message.message_group.iter().for_each(|group| row("group", group));
     message.sent.iter().for_each(|time| row("sent", &time.to_string()));
-    let writer = if capabilities.has_leased_reads {
+    let writer = if capabilities.kind == BrokerKind::Sqs {
         "sent here by a service or the application"
     } else {
         "sent here by the application"

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use redrive_replay::dead_letter::broker_rules::TargetNameError;
 use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
@@ -178,7 +179,7 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
         _ => Ok(()),
     }?;
     arguments.select.refuse_inapplicable(broker)?;
-    if !broker.has_exchanges {
+    if broker.kind != BrokerKind::RabbitMq {
         return Ok(refuse_flags(
             broker,
             [
@@ -194,7 +195,7 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
                 ("--accept-loss queue-deletion", spec.accept_loss.contains(&AcceptedLoss::QueueDeletion)),
                 (
                     "--accept-loss dlq-overflow",
-                    spec.accept_loss.contains(&AcceptedLoss::DlqOverflow) && !broker.has_collector,
+                    spec.accept_loss.contains(&AcceptedLoss::DlqOverflow) && broker.kind != BrokerKind::Nats,
                 ),
                 ("--keep-expiration", arguments.keep_expiration),
                 ("--max-unroutable", arguments.max_unroutable.is_some()),

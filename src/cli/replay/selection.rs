@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
 use redrive_replay::cause;
 use redrive_replay::inspection::search::TextSearch;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
@@ -130,7 +131,7 @@ impl SelectionArguments {
     /// Fails for a selector that no message of this broker can match.
     pub(in crate::cli) fn refuse_inapplicable(&self, broker: Capabilities) -> Result<(), BrokerAccessError> {
         check_message_ids(broker, &self.message_ids)?;
-        if broker.has_exchanges {
+        if broker.kind == BrokerKind::RabbitMq {
             return Ok(());
         }
         refuse_flags(

@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use jiff::Timestamp;
 use redrive_replay::cause::UNTYPED_ERROR;
 use redrive_replay::cause::row::CauseRow;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::remedy_command::RemedyCommand;
@@ -328,7 +329,7 @@ pub(super) fn routes(plan: &ReplayPlan, words: BrokerWords) -> String {
 
 /// Counts of the selected messages by several properties, each with its most frequent values.
 fn histogram(out: &mut String, found: &Histogram, capabilities: Capabilities) {
-    if !capabilities.has_leased_reads {
+    if capabilities.kind != BrokerKind::Sqs {
         buckets(out, "reason", &found.reasons, capabilities);
     }
     buckets(out, "error type", &found.error_types, capabilities);
@@ -342,8 +343,13 @@ fn histogram(out: &mut String, found: &Histogram, capabilities: Capabilities) {
 /// Appends a histogram section with the most frequent values and their counts.
 pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket], capabilities: Capabilities) {
     // An origin is an exchange with a routing key, or a subject.
-    let name = if name == "origin" && capabilities.has_collector { capabilities.words.key } else { name };
-    if values.is_empty() || name == "origin" && !capabilities.has_exchanges {
+    let name = match name {
+        "origin" if capabilities.has_exchanges => name,
+        "origin" if capabilities.has_routing_keys => capabilities.words.key,
+        "origin" => return,
+        _ => name,
+    };
+    if values.is_empty() {
         return;
     }
     let _ = writeln!(out, "\nBy {name}");

@@ -109,7 +109,7 @@ fn recovery_cells(pipeline: &RetryPipeline) -> Option<[String; 5]> {
     let state = recovery_label(recovery).to_owned();
     let is_paused = pipeline.has_paused_retries();
     let retries = match is_paused {
-        _ if !pipeline.spec.broker.capabilities().has_exchanges => "-".to_owned(),
+        _ if !pipeline.spec.broker.has_topology() => "-".to_owned(),
         true => "paused".to_owned(),
         false => "on".to_owned(),
     };

@@ -53,7 +53,7 @@ pub(in crate::console) async fn download(
     queue.is_requested = method == Method::POST;
     // No read of a long FIFO group is complete, but it can find all listed messages.
     let needs_whole_queue =
-        select.fingerprints.is_empty() || !broker.endpoint.capabilities().has_leased_reads;
+        select.fingerprints.is_empty() || !broker.endpoint.capabilities().has_message_groups;
     let (sender, receiver) = mpsc::channel::<ExportChunk>(BUFFERED_LINES);
     let lines = sender.clone();
     let runtime = Handle::current();

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use redrive_replay::cause::row::{describe_percent, percent};
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::truncate;
 use redrive_replay::words::capitalized;
 
@@ -94,7 +95,7 @@ pub(super) fn causes(
                     (notes.excerpts(&group.ids))
                     div.narrow.row-end { small { "Last seen " (last_seen(seen, activity)) } (replay_button(search, &filter, progress)) }
                 }
-                td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || !capabilities.has_leased_reads) { (period.failures(group.times())) } }
+                td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || capabilities.kind != BrokerKind::Sqs) { (period.failures(group.times())) } }
                 td.wide { (first_seen(seen)) }
                 td.wide { (last_seen(seen, activity)) }
                 td.wide { (replay_button(search, &filter, progress)) }

@@ -7,6 +7,7 @@ use axum::response::{IntoResponse, Redirect};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 use serde_json::json;
@@ -350,16 +351,16 @@ fn fields(
         }
         @if capabilities.has_consumer_groups && !is_aside {
             label.choice { input type="checkbox" name="allow_fanout" value="true" checked[form.allow_fanout]; span {
-                @if capabilities.has_collector {
+                @if capabilities.kind == BrokerKind::Nats {
                     "Allow other consumers" small { "Every consumer whose filter matches the subject gets the messages, even if it has handled them before." }
                 } @else {
                     "Allow several consumer groups" small { "Every group that reads the target gets the " (words.messages) ", even if it has handled them before." }
                 }
             } }
         }
-        @if is_direct && kind == TargetKind::WorkQueue && !capabilities.has_collector {
+        @if is_direct && kind == TargetKind::WorkQueue && capabilities.kind != BrokerKind::Nats {
             label { "Target " (words.queue) ", optional" input name="target_queue" value=(form.target_queue) autocomplete="off";
-                small { "Sends all selected " (words.messages) " to this " (words.queue) " instead, even if their " (words.work_queue) " is unknown." @if capabilities.has_leased_reads { " For a Lambda function, write function:NAME." } }
+                small { "Sends all selected " (words.messages) " to this " (words.queue) " instead, even if their " (words.work_queue) " is unknown." @if capabilities.kind == BrokerKind::Sqs { " For a Lambda function, write function:NAME." } }
             }
         }
         label { "Justification" input name="justification" value=(form.justification) minlength="5" required autofocus[!form.edit.is_present()] autocomplete="off";

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::retry_breaker::RetryBreaker;
@@ -51,7 +52,7 @@ impl CheckedRule {
             problem: problems.map(|all| Vec::from_iter(all.iter().map(ToString::to_string)).join("; ")),
             retries,
             acknowledges_retries: pipeline.spec.mode() == RetryMode::Application,
-            address_setting: if pipeline.spec.broker.capabilities().has_exchanges {
+            address_setting: if pipeline.spec.broker.capabilities().kind == BrokerKind::RabbitMq {
                 "amqpUri"
             } else {
                 "the address"
@@ -101,9 +102,9 @@ impl PipelineRecovery {
             traffic: TrafficHistory::default(),
             is_sampled: false,
             usual: UsualTraffic::default(),
-            timing: match pipeline.spec.broker.capabilities().has_consumer_groups {
-                true => RecoveryTiming::for_offsets(),
-                false => RecoveryTiming::default(),
+            timing: match pipeline.spec.broker.capabilities().kind {
+                BrokerKind::Kafka | BrokerKind::Nats => RecoveryTiming::for_offsets(),
+                BrokerKind::RabbitMq | BrokerKind::Sqs => RecoveryTiming::default(),
             },
             breaker: RetryBreaker::new(now),
             census: DeadLetterCensus::default(),

@@ -1,6 +1,7 @@
 //! The controls of a running worker, from live edits of the replay and from what its pipeline allows. Pure.
 
 use kube::ResourceExt;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::settings::{ReplayControls, RunGuard, RunPace};
 
 use crate::replay_worker::store::{Directive, RequestedEnd};
@@ -100,7 +101,7 @@ fn pace_and_guard(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> Result<(RunPac
 /// A restarted worker would otherwise publish to a topic that no approver has seen.
 fn has_other_replay_topic(replay: &DlqReplay, pipeline: &RetryPipeline) -> bool {
     let current = [cut(pipeline.spec.replay_queue(), MAX_PLAN_VALUE)];
-    pipeline.spec.broker.capabilities().has_consumer_groups
+    matches!(pipeline.spec.broker.capabilities().kind, BrokerKind::Kafka | BrokerKind::Nats)
         && replay.spec.routed(&pipeline.spec).to() == (ReplayTo::WorkQueue {})
         && replay.plan().is_some_and(|plan| plan.routes != current)
 }

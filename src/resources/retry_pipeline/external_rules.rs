@@ -4,6 +4,7 @@
 //! The rules are generated from a list of the fields that apply, so a new field is refused until it is listed.
 
 use redrive_replay::capabilities::Capabilities;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::validate::Problem;
 use schemars::Schema;
@@ -54,9 +55,11 @@ const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
 
 /// The targets of replays that need no topology.
 fn targets(broker: Capabilities) -> &'static [TargetKind] {
-    match broker.has_collector {
-        true => &[TargetKind::WorkQueue, TargetKind::Discard],
-        false => &[TargetKind::WorkQueue, TargetKind::Queue, TargetKind::Discard],
+    match broker.kind {
+        BrokerKind::Nats => &[TargetKind::WorkQueue, TargetKind::Discard],
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Sqs => {
+            &[TargetKind::WorkQueue, TargetKind::Queue, TargetKind::Discard]
+        }
     }
 }
 
@@ -176,7 +179,7 @@ impl ExternalRules {
 
     fn needs_originals(&self) -> String {
         let BrokerWords { product, queue, message, .. } = self.broker.words;
-        if self.broker.has_collector {
+        if self.broker.kind == BrokerKind::Nats {
             return format!(
                 "a pipeline on {product} has no queue for the originals of edits: set replayPolicy.allowEdit to false, \
                  and restore an edited export instead"

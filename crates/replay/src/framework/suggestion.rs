@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::custom::has_only_producer_headers;
 use super::{CustomFrameworkRow, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkTable, formats};
-use crate::capabilities::Capabilities;
 use crate::message::Message;
+use crate::message::broker::BrokerKind;
 
 /// The maximum length of a name in `frameworkHeaders`.
 const MAX_NAME_BYTES: usize = 127;
@@ -35,8 +35,9 @@ impl RowSuggestion {
             return;
         }
         let of_record = || {
-            guess_record_column(header)
-                .filter(|_| Capabilities::of_message(&message.properties).has_consumer_groups)
+            guess_record_column(header).filter(|_| {
+                matches!(BrokerKind::of(&message.properties), BrokerKind::Kafka | BrokerKind::Nats)
+            })
         };
         let Some(column) = guess_column(header).or_else(of_record) else { return };
         if self.confirmed.contains(&column) || self.row.contains_key(&column) {

@@ -16,6 +16,7 @@ use crate::inspection::export::ExportRules;
 use crate::inspection::search::{SearchGaps, is_uuid, to_text};
 use crate::message::body::MAX_DECODED_BYTES;
 use crate::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
+use crate::message::broker::BrokerKind;
 use crate::message::{HeaderValue, Message, Properties};
 use crate::payload::Payload;
 
@@ -57,7 +58,7 @@ pub struct WantedKey<'a>(&'a str);
 impl KeyLocation {
     /// The location that the user has `named`, or else the broker's own key.
     pub fn or_default(named: Option<Self>, broker: Capabilities) -> Option<Self> {
-        named.or(broker.has_ledger.then_some(Self::RecordKey))
+        named.or((broker.kind == BrokerKind::Kafka).then_some(Self::RecordKey))
     }
 
     /// The same rules as in the CRD.

@@ -304,7 +304,7 @@ impl SelectionCounter {
         let split = self.groups.describe_split(names);
         findings.extend(split.map(|why| PreflightFinding::error(FindingCode::GroupSplit, why)));
         if let count @ 1.. = self.classifier.unjudged().without_time
-            && self.broker.capabilities().has_leased_reads
+            && self.broker == BrokerKind::Sqs
         {
             let why = criteria.explain_unrecorded_time(self.fence);
             findings.push(PreflightFinding::warning(

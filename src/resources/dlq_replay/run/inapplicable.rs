@@ -9,7 +9,7 @@ use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
 impl DlqReplaySpec {
     pub(crate) fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {
         let is_leased = broker.has_leased_reads;
-        if broker.has_exchanges {
+        if broker.kind == BrokerKind::RabbitMq {
             return Vec::new();
         }
         let guard = self.guard.clone().unwrap_or_default();

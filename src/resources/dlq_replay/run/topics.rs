@@ -1,6 +1,7 @@
 //! What differs for the replay of a pipeline without exchanges: its target, and the fields that don't apply.
 
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_topology::pipeline::Pipeline;
@@ -33,7 +34,7 @@ impl RetryPipelineSpec {
         checked: &Pipeline,
         settings: &mut RunSettings,
     ) {
-        if self.broker.capabilities().has_exchanges {
+        if self.broker.has_topology() {
             return;
         }
         settings.replay_exchange = None;
@@ -51,7 +52,7 @@ impl RetryPipelineSpec {
         replay: &DlqReplaySpec,
     ) -> Result<(), Vec<Problem>> {
         let broker = self.broker.capabilities();
-        if broker.has_exchanges {
+        if broker.kind == BrokerKind::RabbitMq {
             return Ok(());
         }
         let to = replay.to();

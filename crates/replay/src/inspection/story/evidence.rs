@@ -10,6 +10,7 @@ use super::grouping::{EvidenceGroup, join_groups};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEventKind};
 use crate::capabilities::Capabilities;
+use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::settings::to_epoch_millis;
 
@@ -50,7 +51,7 @@ pub struct StoryEvidence {
 impl StoryEvidence {
     pub fn new(broker: Capabilities) -> Self {
         Self {
-            has_lasting_ids: !broker.has_ledger && !broker.has_collector,
+            has_lasting_ids: matches!(broker.kind, BrokerKind::RabbitMq | BrokerKind::Sqs),
             copies: Vec::new(),
             candidates: Vec::new(),
             moves: Vec::new(),

@@ -43,8 +43,7 @@ pub struct ComparisonInput<'a> {
 }
 
 impl ComparisonInput<'_> {
-    #[doc(hidden)]
-    pub fn is_unfinished(&self, object: &Destination) -> bool {
+    pub(crate) fn is_unfinished(&self, object: &Destination) -> bool {
         unmarked::is_unfinished(object, self.pipeline, self.inventory, self.observed)
     }
 }

@@ -116,8 +116,7 @@ impl PolicyIndex {
     }
 
     /// The policies and operator policies with unsupported keys that a queue may still have from its declaration.
-    #[doc(hidden)]
-    pub fn unsupported(&self, name: &str, subject: Subject) -> Vec<&Policy> {
+    pub(crate) fn unsupported(&self, name: &str, subject: Subject) -> Vec<&Policy> {
         if !may_declare_with_any_policy(self.version) {
             return Vec::new();
         }

@@ -11,7 +11,7 @@ use kube::ResourceExt;
 use redrive_replay::dead_letter::compatibility::CompatibilityRules;
 use redrive_replay::dead_letter::pipeline_queues::{OWN_HEADERS, PipelineQueues};
 use redrive_replay::dead_letter::rewrite;
-use redrive_replay::framework::{FRAMEWORKS, FrameworkTable};
+use redrive_replay::framework::{FrameworkTable, is_retry_state_header};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::header_types::HeaderTypes;
 use redrive_replay::plan::preflight::RequestedRun;
@@ -291,7 +291,7 @@ impl DlqReplaySpec {
         let header = &idempotency.header;
         let is_taken = header.starts_with(OWN_HEADERS)
             || header.starts_with("x-death")
-            || FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(header))
+            || is_retry_state_header(header)
             || rewrite::STRIPPED.contains(&header.as_str()) && header != "x-deduplication-header";
         if is_taken {
             let message = format!(

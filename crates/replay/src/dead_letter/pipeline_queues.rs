@@ -76,19 +76,16 @@ impl PipelineQueues {
         self.routes.as_ref()?.collected_route(message)
     }
 
-    #[doc(hidden)]
-    pub fn is_work_queue(&self, queue: &str) -> bool {
+    pub(crate) fn is_work_queue(&self, queue: &str) -> bool {
         self.work_queue.as_deref().is_some_and(|own| own == queue || Some(own) == replaced_queue(queue))
     }
 
-    #[doc(hidden)]
-    pub fn is_retry_queue(&self, queue: &str) -> bool {
+    pub(crate) fn is_retry_queue(&self, queue: &str) -> bool {
         let mut suffixes = self.retry_queues.iter().filter_map(|name| queue.strip_prefix(name.as_str()));
         suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with('.'))
     }
 
-    #[doc(hidden)]
-    pub fn contains(&self, queue: &str) -> bool {
+    pub(crate) fn contains(&self, queue: &str) -> bool {
         self.work_queue.is_none() || self.is_work_queue(queue) || self.is_retry_queue(queue)
     }
 

@@ -107,14 +107,12 @@ impl VhostRoutes {
         Self { clients, ..self }
     }
 
-    #[doc(hidden)]
-    pub fn of_queue(&self) -> &QueueRoutes {
+    pub(crate) fn of_queue(&self) -> &QueueRoutes {
         self.of_queue
             .get_or_init(|| VhostRoles::new(&self.observed, &self.policies, &self.clients).of(&self.dlq))
     }
 
-    #[doc(hidden)]
-    pub fn collected_route(&self, message: &Message) -> Option<CurrentRoute> {
+    pub(crate) fn collected_route(&self, message: &Message) -> Option<CurrentRoute> {
         let (exchange, key) = origin::arrival(message);
         if self.may_have_failed(message, exchange) {
             return None;

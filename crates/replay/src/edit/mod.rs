@@ -20,7 +20,7 @@ use crate::dead_letter::broker_rules::remove_earlier_values;
 use crate::dead_letter::compatibility::{ConsumerPreparation, is_signature_header};
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::framework::{FRAMEWORKS, FrameworkTable};
+use crate::framework::{FrameworkTable, is_retry_state_header};
 use crate::message::broker::{BrokerKind, RESERVED_HEADER, has_reserved_header};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
@@ -46,8 +46,7 @@ pub fn is_managed_header(name: &str) -> bool {
 
 /// Whether a header is managed, or is a built-in retry counter, which a replay removes after the edit.
 pub fn is_protected_header(name: &str) -> bool {
-    is_managed_header(name)
-        || FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(name))
+    is_managed_header(name) || is_retry_state_header(name)
 }
 
 /// A checked `spec.to.edited`, with the settings for string headers and originals. A run that needs only those

@@ -10,7 +10,7 @@ use super::{FieldLocations, FrameworkFormat};
 
 /// The columns that only writers of records have.
 #[derive(Clone, Copy, Debug)]
-pub struct RecordColumns {
+pub(crate) struct RecordColumns {
     /// The header with the partition of the failed record.
     pub partition: Option<&'static str>,
     /// The headers that can have the group of the failed consumer.

@@ -78,8 +78,7 @@ impl FrameworkMarker {
 }
 
 impl FieldLocation {
-    #[doc(hidden)]
-    pub fn read(self, message: &Message) -> Option<HeaderValue> {
+    pub(crate) fn read(self, message: &Message) -> Option<HeaderValue> {
         let header = |name: &str| message.properties.header(name);
         let in_json = |bytes: &[u8], path: &str| json::read(bytes, path).as_ref().map(json::to_header);
         match self {
@@ -118,8 +117,7 @@ impl FieldLocation {
         }
     }
 
-    #[doc(hidden)]
-    pub fn read_text(self, message: &Message) -> Option<String> {
+    pub(crate) fn read_text(self, message: &Message) -> Option<String> {
         match self {
             Self::Header(name) => newest_text(&message.properties, name).map(str::to_owned),
             _ => self.read(message)?.as_text().map(str::to_owned),
@@ -136,8 +134,7 @@ impl FieldLocation {
     }
 
     /// Whether the value is in this header.
-    #[doc(hidden)]
-    pub fn is_in_header(self, header: &str) -> bool {
+    pub(crate) fn is_in_header(self, header: &str) -> bool {
         match self {
             Self::Header(name) | Self::Address(name) | Self::InHeader(name, _) | Self::Rejection(name, _) => {
                 name == header
@@ -148,8 +145,7 @@ impl FieldLocation {
     }
 
     /// Whether a signature of the message would cover the value.
-    #[doc(hidden)]
-    pub fn is_content(self) -> bool {
+    pub(crate) fn is_content(self) -> bool {
         matches!(self, Self::Body(_) | Self::Stamp(..))
     }
 
@@ -167,8 +163,7 @@ impl FieldLocation {
     }
 
     /// Removes the value; in a JSON body it becomes `blank`. Returns false if the body can't be edited.
-    #[doc(hidden)]
-    pub fn clear(self, message: &mut Message, blank: &str) -> bool {
+    pub(crate) fn clear(self, message: &mut Message, blank: &str) -> bool {
         message.properties.headers.iter_mut().for_each(|headers| self.remove_from_headers(headers));
         match self {
             Self::Body(path) => {

@@ -67,15 +67,13 @@ pub struct FrameworkFormat {
     /// Whether the framework can publish a dead letter with the name of its work queue as the routing key.
     pub routes_by_queue_name: bool,
     /// The topic of the failed consumer: the name of its queue, or of a fanout exchange that leads to its queue.
-    #[doc(hidden)]
-    pub topic: FieldLocations,
+    pub(crate) topic: FieldLocations,
     /// The exchange, and the routing key unless it is empty, with which the consumer has received the message.
     pub origin: Option<(OriginWitness, FieldLocation, Option<FieldLocation>)>,
     /// The message's type, or the name of its task.
     pub message_type: FieldLocations,
     /// An id that is the same after each failure, if the framework does not use the property `message_id`.
-    #[doc(hidden)]
-    pub id: FieldLocations,
+    pub(crate) id: FieldLocations,
     /// A counter of attempts, and the number to add for attempts that it doesn't count.
     pub attempts: Option<(FieldLocation, u64)>,
     /// State that would deny a replayed message its retries, or keep it from reaching the dead-letter queue again.
@@ -89,17 +87,13 @@ pub struct FrameworkFormat {
     /// Behaviour that a replay or a read must allow for.
     pub hazard: Option<FrameworkHazard>,
     /// The prefixes of the headers, other than error texts, that every export contains.
-    #[doc(hidden)]
-    pub exported: &'static [&'static str],
+    pub(crate) exported: &'static [&'static str],
     /// Exported headers whose values an inspection counts for each cause.
-    #[doc(hidden)]
-    pub counted: &'static [&'static str],
+    pub(crate) counted: &'static [&'static str],
     /// The header types that its consumers accept.
-    #[doc(hidden)]
-    pub header_types: HeaderTypes,
+    pub(crate) header_types: HeaderTypes,
     /// Only for a framework that writes records.
-    #[doc(hidden)]
-    pub record: Option<RecordColumns>,
+    pub(crate) record: Option<RecordColumns>,
 }
 
 /// What recorded the origin of a message.
@@ -146,8 +140,7 @@ pub enum FrameworkHazard {
 }
 
 impl FrameworkFormat {
-    #[doc(hidden)]
-    pub fn applies_to(&self, message: &Message) -> bool {
+    pub(crate) fn applies_to(&self, message: &Message) -> bool {
         self.markers.is_empty() || self.markers.iter().any(|marker| marker.is_in(message))
     }
 }
@@ -264,6 +257,11 @@ pub fn work_queue(message: &Message, frameworks: &FrameworkTable) -> Option<Stri
 /// The failure headers that tell the messages of one cause apart.
 pub fn counted_headers() -> impl Iterator<Item = &'static str> {
     FRAMEWORKS.iter().flat_map(|row| row.counted).copied()
+}
+
+/// Whether a built-in framework keeps the state of its retries in this header.
+pub fn is_retry_state_header(name: &str) -> bool {
+    FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(name))
 }
 
 /// The header types that all frameworks of a message accept.

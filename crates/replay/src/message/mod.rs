@@ -153,8 +153,7 @@ impl HeaderValue {
     }
 
     /// A field of a table.
-    #[doc(hidden)]
-    pub fn field(&self, name: &str) -> Option<&Self> {
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
         if let Self::Table(table) = self { table.get(name) } else { None }
     }
 

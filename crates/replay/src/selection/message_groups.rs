@@ -16,12 +16,10 @@ pub struct GroupKey(pub(crate) Fingerprint);
 
 impl GroupKey {
     /// `None` unless the message is in a FIFO queue.
-    #[doc(hidden)]
     pub fn of(message: &Message) -> Option<Self> {
         ordered_group(message).map(Self::of_name)
     }
 
-    #[doc(hidden)]
     pub fn of_name(name: &str) -> Self {
         let digest = Sha256::digest(name);
         Self(Fingerprint(u64::from_be_bytes(std::array::from_fn(|index| digest[index]))))

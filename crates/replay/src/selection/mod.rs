@@ -86,8 +86,7 @@ impl Criteria {
     }
 
     /// Whether it names single messages, and so can't select one that no read has seen.
-    #[doc(hidden)]
-    pub fn is_list(&self) -> bool {
+    pub(crate) fn is_list(&self) -> bool {
         !self.fingerprints.is_empty() || !self.message_ids.is_empty()
     }
 

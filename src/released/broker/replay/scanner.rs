@@ -1,5 +1,7 @@
 //! Reads a queue without changing it.
 
+use redrive_replay::message::Message;
+use redrive_replay::released::selection::SelectionCounter;
 use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 
@@ -52,5 +54,11 @@ impl Scanner {
     /// Releases the lock, and closes the connection.
     pub async fn close(self) {
         DeadLetterQueue::close(Box::new(self)).await;
+    }
+}
+
+impl MessageVisitor for SelectionCounter {
+    fn visit(&mut self, message: Message) {
+        self.add(message);
     }
 }

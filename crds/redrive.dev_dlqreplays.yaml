@@ -1339,6 +1339,70 @@ spec:
                     description: Messages that arrived after the end marker and may have moved with an unfinished batch at a crash.
                     format: int64
                     type: integer
+                  causes:
+                    description: The moved messages by their cause in the plan, and at the end their results. Absent if the replay does not wait for results.
+                    items:
+                      description: The moved messages of one cause. The result of those that no other field counts is not known.
+                      properties:
+                        committed:
+                          description: Messages that a consumer group has committed, and that were not found among the dead letters. A client that commits automatically can still fail them.
+                          format: int64
+                          type: integer
+                        errors:
+                          description: The 3 largest causes with which they have failed again.
+                          items:
+                            description: A group of dead letters that have failed for the same reason. `redrive inspect` shows its error message.
+                            properties:
+                              count:
+                                description: The number of messages.
+                                format: int64
+                                type: integer
+                              id:
+                                description: The id for select.causes.
+                                maxLength: 10
+                                type: string
+                              since:
+                                description: 'In a plan: the first failure with this cause, before any retries. In status.deadLetters: when its first dead letter failed for good, or without a timestamp, when the operator first found it.'
+                                format: date-time
+                                maxLength: 64
+                                type: string
+                              summary:
+                                description: The error type, or else why the broker dead-lettered the messages.
+                                maxLength: 128
+                                type: string
+                            required:
+                            - count
+                            - id
+                            - summary
+                            type: object
+                          maxItems: 3
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        failedAgain:
+                          description: Messages that are dead letters again.
+                          format: int64
+                          type: integer
+                        id:
+                          description: The id of a cause in the plan. Absent for all causes that the plan does not list.
+                          maxLength: 10
+                          type: string
+                        replayed:
+                          description: Messages moved.
+                          format: int64
+                          type: integer
+                        succeeded:
+                          description: Messages that consumers have certainly finished without a failure.
+                          format: int64
+                          type: integer
+                      required:
+                      - committed
+                      - failedAgain
+                      - replayed
+                      - succeeded
+                      type: object
+                    maxItems: 21
+                    type: array
+                    x-kubernetes-list-type: atomic
                   disappeared:
                     description: 'Planned messages that are no longer in the queue: taken by another replay or client, purged, or expired.'
                     format: int64
@@ -1386,6 +1450,9 @@ spec:
                     description: The rate at which an adaptive replay has made messages fail, in messages per second. It stays at half of that.
                     format: int32
                     type: integer
+                  hasMoreToMove:
+                    description: Set with the state Running and a released queue, if the replay only waits for its consumers before it moves further messages.
+                    type: boolean
                   headersDropped:
                     description: Whether an adaptive replay has seen a message return without Redrive's headers, which count its replays.
                     type: boolean
@@ -1403,7 +1470,7 @@ spec:
                     format: int64
                     type: integer
                   message:
-                    description: Why it is paused.
+                    description: What it waits for, or why it is paused.
                     maxLength: 1024
                     type: string
                   movedPositions:

@@ -32,6 +32,7 @@ pub(crate) mod readable_queue;
 pub(crate) mod recovery_label;
 pub(crate) mod replay_result;
 pub(crate) mod restore;
+pub(crate) mod result_view;
 pub(crate) mod retries;
 pub(crate) mod rights;
 pub(crate) mod story;

@@ -11,6 +11,7 @@ pub(super) mod follow;
 mod interactive;
 pub(super) mod listing;
 mod manifest;
+mod result_table;
 mod search;
 pub(super) mod selection;
 mod settings;

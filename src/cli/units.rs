@@ -165,6 +165,12 @@ pub(super) fn span(milliseconds: i64) -> String {
     if text.is_empty() { "0s".to_owned() } else { text }
 }
 
+/// A whole [`count`].
+pub(in crate::cli) fn number(whole: i64) -> String {
+    #[expect(clippy::cast_precision_loss, reason = "no queue holds 2^53 messages")]
+    count(whole as f64)
+}
+
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {

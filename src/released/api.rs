@@ -5,7 +5,7 @@
 
 mod frozen;
 mod methods;
-mod replay_run;
+pub(super) mod replay_run;
 mod types;
 
 pub(super) use self::frozen::Frozen;

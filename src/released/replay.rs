@@ -4,8 +4,9 @@
 
 pub mod adaptive {
     pub use redrive_replay::recovery::adaptive::{
-        AdaptivePace, AdaptiveSettings, AdaptiveStep, GroupKey, PacedMessage, ReplayRound, TargetCounts,
+        AdaptiveSettings, AdaptiveStep, GroupKey, PacedMessage, ReplayRound, TargetCounts,
     };
+    pub use redrive_replay::released::adaptive::AdaptivePace;
 }
 
 pub mod body {
@@ -53,15 +54,15 @@ pub mod drain {
 pub mod edit {
     pub use redrive_replay::edit::{AppliedEdit, EditFailure, EditRecord};
 
-    pub use crate::released::replay_run::MessageEdit;
+    pub use crate::released::api::replay_run::MessageEdit;
 }
 
 pub mod engine {
     pub use redrive_replay::engine::{
-        CONFIRM_TIMEOUT, CONFIRM_TIMEOUT as PATIENCE, CommandNumber, Engine, EngineCommand, EngineEvent,
-        MessageAction, MessageAction as PublishOutcome, ReturnCount as Counted, ReturnCount, Setup, Tag,
-        TargetQueueState,
+        CONFIRM_TIMEOUT, CONFIRM_TIMEOUT as PATIENCE, CommandNumber, MessageAction,
+        MessageAction as PublishOutcome, ReturnCount as Counted, ReturnCount, Setup, Tag, TargetQueueState,
     };
+    pub use redrive_replay::released::engine::{Engine, EngineCommand, EngineEvent};
 }
 
 pub mod error_text {

@@ -24,6 +24,11 @@ pub(super) fn elapsed_since(time: Timestamp) -> Duration {
     now().duration_since(time).try_into().unwrap_or_default()
 }
 
+/// The time since 1970, as a run counts it.
+pub(crate) fn since_epoch() -> Duration {
+    now().as_duration().unsigned_abs()
+}
+
 /// Milliseconds since 1970.
 pub(crate) fn epoch_millis() -> u64 {
     to_epoch_millis(now())
@@ -39,7 +44,7 @@ pub(super) struct WallClock {
 impl WallClock {
     /// Starts at the current system time.
     pub(super) fn start() -> Self {
-        Self { began: now().as_duration().unsigned_abs(), at: Instant::now() }
+        Self { began: since_epoch(), at: Instant::now() }
     }
 
     /// The time since 1970.

@@ -46,7 +46,8 @@ fn runs_of_a_replay_and_of_recovery_have_their_settings() {
 }
 
 fn round_trip<T: Serialize + DeserializeOwned>(manifest: &str) -> Value {
-    serde_json::to_value(serde_yaml::from_str::<T>(manifest).unwrap()).unwrap()
+    let json: Value = serde_yaml::from_str(manifest).unwrap();
+    serde_json::to_value(serde_json::from_value::<T>(json).unwrap()).unwrap()
 }
 
 fn assert_same_resource<Released, Current>(manifest: &str)

@@ -144,7 +144,6 @@ async fn new_envelope_of_a_function_is_a_return() {
 #[tokio::test]
 async fn test_messages_that_no_consumer_receives_do_not_pass() {
     let orders = orders_with(200, 0).await;
-    // At this rate the replay can't meet its deadline, so it has no reason to skip the test.
     let flags = [&GUARDED[..], &["--deadline=90s", "--rate=2"]].concat();
     orders.run("replay", &flags).fails().has("the results of the moved messages");
     assert_eq!(orders.take_replayed().await.len(), 5);
@@ -153,15 +152,11 @@ async fn test_messages_that_no_consumer_receives_do_not_pass() {
 }
 
 #[tokio::test]
-async fn deadline_that_leaves_no_time_for_the_test_is_met_and_reported() {
+async fn deadline_does_not_skip_the_test() {
     let orders = orders_with(8, 0).await;
     let flags = [&GUARDED[..], &["--deadline=30s"]].concat();
-    orders
-        .run("replay", &flags)
-        .succeeds()
-        .has("3 moved without waiting for results")
-        .lacks("none failed again");
-    assert_eq!(orders.take_replayed().await.len(), 8);
+    orders.run("replay", &flags).fails().has("DeadlineExceeded").lacks("none failed again");
+    assert_eq!(orders.take_replayed().await.len(), 5);
 }
 
 #[tokio::test]

@@ -6,8 +6,8 @@
 //! | find its cause | [`cause`], [`inspection`] |
 //! | select it | [`selection`], [`edit`] |
 //! | plan | [`settings`], [`exits`], [`plan`] |
-//! | move | [`engine`] |
-//! | judge | [`results`] |
+//! | move | [`run`], [`policy`], [`engine`] |
+//! | judge | [`evidence`], [`results`] |
 //! | recover | [`recovery`] |
 //!
 //! [`kafka`], [`sqs`] and [`nats`] have the formats and the checks of these brokers. The crate is internal: its API can
@@ -25,6 +25,7 @@ pub mod count;
 pub mod dead_letter;
 pub mod edit;
 pub mod engine;
+pub mod evidence;
 pub mod exits;
 pub mod framework;
 #[cfg(any(test, fuzzing, feature = "test-util"))]
@@ -35,11 +36,13 @@ pub mod message;
 pub mod nats;
 pub mod payload;
 pub mod plan;
+pub mod policy;
 mod rabbitmq;
 pub mod recovery;
 pub mod released;
 pub mod results;
 
+pub mod run;
 pub mod selection;
 pub mod settings;
 pub mod sqs;

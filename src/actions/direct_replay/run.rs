@@ -74,7 +74,9 @@ impl DirectReplay {
             // No result waits for a part that may pause.
             let open = joint.open_parts();
             let mut turns = Vec::from_iter(group.iter().enumerate());
-            turns.sort_by_key(|(position, running)| (!running.has_ended(), !open.contains(position)));
+            turns.sort_by_key(|(position, running)| {
+                (!running.has_ended(), !open.contains(position), joint.has_failures(*position))
+            });
             for (position, running) in turns {
                 if cancel.is_cancelled() && !running.has_ended() && !open.contains(&position) {
                     running.part.remove_unused_archive();

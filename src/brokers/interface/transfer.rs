@@ -4,18 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::count::Count;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::engine::{TargetObservation, TargetQueueState};
 use redrive_replay::exits::{RouteOutages, RunDepth, TargetExits, UnverifiedExits};
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::full_queue::FullQueueRisk;
+pub(crate) use redrive_replay::policy::TargetReport;
 use redrive_replay::results::progress::QueuePosition;
-use redrive_replay::settings::RunFence;
-use tokio_util::sync::CancellationToken;
 
 use super::error::BrokerError;
-use super::scan_error::ScanError;
 use super::session::{SessionOutput, TransferSession};
 
 /// A checked route from the replayed queue to the target. It outlasts lost connections.
@@ -59,23 +55,6 @@ pub(crate) trait TargetCheck: Send + Sync {
         session: &'a dyn TransferSession,
         run: RunDepth,
     ) -> BoxFuture<'a, Result<TargetReport, BrokerError>>;
-
-    /// The run's own messages among the arrivals that this check has reported outside the replayed queue.
-    fn count_returns_elsewhere<'a>(
-        &'a self,
-        _fence: RunFence,
-        _stop: &'a CancellationToken,
-    ) -> BoxFuture<'a, Result<Count, ScanError>> {
-        Box::pin(async { Ok(Count::Complete(0)) })
-    }
-}
-
-#[derive(Default)]
-pub(crate) struct TargetReport {
-    /// The target, if it is one known queue.
-    pub(crate) target: Option<TargetQueueState>,
-    /// `None` if the transfer has no exits.
-    pub(crate) observation: Option<TargetObservation>,
 }
 
 /// The result of the checks before the start.

@@ -172,12 +172,16 @@ impl TargetConsumers {
         let read = reader.read().await;
         let state = &mut *self.state.lock();
         state.returns_read_at = Some(Instant::now());
-        for copy in
-            read.inspect_err(|error| tracing::debug!(%error, "no returns are read")).unwrap_or_default()
-        {
+        let Ok(returns) = read.inspect_err(|error| tracing::debug!(%error, "no returns are read")) else {
+            return;
+        };
+        for copy in returns {
             if copy.group.is_none_or(|group| state.is_failed_group(&group)) {
                 state.copies.add_return(copy.id);
             }
+        }
+        if let Some(group) = &state.followed {
+            state.copies.on_returns_read(&group.position);
         }
     }
 
@@ -274,6 +278,7 @@ impl ConsumerState {
 
     fn needs_returns(&self) -> bool {
         self.returns_read_at.is_none_or(|time| time.elapsed() >= RETURNS_INTERVAL)
-            && self.followed.as_ref().is_some_and(|group| self.copies.has_unfinished(&group.position))
+            && self.followed.is_some()
+            && !self.copies.is_empty()
     }
 }

@@ -62,7 +62,8 @@ impl KafkaTransfer {
         let check = KafkaPlanCheck::read(&cluster, settings, None).await?;
         let mut facts = check.to_transfer_facts(settings);
         // A ledger that was deleted since the plan must stay missing, so that the next replay asks for a start time.
-        let had_ledger = settings.end_offsets.as_ref().is_some_and(|planned| planned.ledger_id.is_some());
+        let had_ledger =
+            settings.planned.end_offsets.as_ref().is_some_and(|planned| planned.ledger_id.is_some());
         if facts.refusal.is_none() && !had_ledger {
             // The broker reports the user's ACLs on the ledger only once it exists.
             facts.refusal = cluster.dead_letter_topic(&settings.from).create_ledger().await?.refusal();
@@ -74,9 +75,9 @@ impl KafkaTransfer {
             cluster,
             replay: settings.rewriting.request.clone(),
             from: settings.from.clone(),
-            end_offsets: settings.end_offsets.clone(),
+            end_offsets: settings.planned.end_offsets.clone(),
             scope: settings.log_scope(),
-            has_exact_plan: settings.has_exact_plan,
+            has_exact_plan: settings.planned.is_exact,
             first_ledger_id: Arc::default(),
             watch,
             last_lag: Mutex::default(),

@@ -188,7 +188,7 @@ impl PlanCheck for MemoryPlanCheck {
         Box::pin(async move {
             let missing = |message| PreflightFinding {
                 severity: PreflightSeverity::Error,
-                check: "TargetMissing",
+                check: redrive_topology::finding_code::FindingCode::TargetMissing.as_str(),
                 message,
             };
             Ok(PlanFindings {

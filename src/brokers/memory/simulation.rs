@@ -56,6 +56,11 @@ impl MemoryBroker {
         self.change_queue(name, |queue| queue.offsets_per_message = Some(per_message));
     }
 
+    /// A broker with offsets finds a committed record among the new dead letters.
+    pub(crate) fn report_late_failure(&self, name: &str) {
+        self.change_queue(name, |queue| queue.has_late_failures = true);
+    }
+
     /// Updates the producers' rate by the growth of the end offset, and returns that offset.
     pub(crate) fn report_rate(&self, name: &str, earlier_end: u64, elapsed: Duration) -> u64 {
         self.change_queue(name, |queue| {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use redrive_replay::exits::TargetPermit;
 use redrive_replay::message::{Message, Outgoing};
-use redrive_replay::results::progress::{QueueOrder, QueuePosition};
+use redrive_replay::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 use redrive_replay::settings::thresholds::STATISTICS_DELAY;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -51,6 +51,8 @@ pub(super) struct MemoryQueue {
     pub(super) delay: Option<Duration>,
     /// Set if observers see only offsets, as on Kafka. An acknowledgement is then a commit.
     pub(super) offsets_per_message: Option<u64>,
+    /// Whether a record has failed after its commit.
+    pub(super) has_late_failures: bool,
 }
 
 pub(super) struct StoredMessage {
@@ -98,7 +100,21 @@ impl MemoryQueue {
         };
         let delay = if self.statistics.is_some() { STATISTICS_DELAY } else { Duration::ZERO };
         let deliveries = Some(delivered).filter(|count| *count > 0 && self.offsets_per_message.is_none());
-        QueuePosition { ready, held, delay, order, deliveries, has_priorities: self.has_priorities }
+        let grade = match self.offsets_per_message {
+            Some(_) if self.has_late_failures => EvidenceGrade::Contradicted,
+            Some(_) => EvidenceGrade::Hint,
+            None => EvidenceGrade::Proof,
+        };
+        QueuePosition {
+            ready,
+            held,
+            delay,
+            order,
+            grade,
+            deliveries,
+            has_priorities: self.has_priorities,
+            ..QueuePosition::default()
+        }
     }
 
     /// Delivers at most `limit` ready messages, by their priority and then by their age.

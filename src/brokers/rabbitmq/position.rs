@@ -40,6 +40,7 @@ impl Management {
             order: QueueOrder::Deliveries(first_deliveries.filter(|_| messages > 0)),
             has_priorities: has_priorities(&statistics),
             deliveries,
+            ..QueuePosition::default()
         }))
     }
 }

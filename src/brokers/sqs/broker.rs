@@ -122,14 +122,20 @@ impl Broker for Sqs {
         queue: &'a str,
     ) -> BoxFuture<'a, Result<Option<QueuePosition>, BrokerError>> {
         Box::pin(async move {
+            if function_name(queue).is_some() {
+                return Ok(Some(QueuePosition::default()));
+            }
+            let settings = self.client.describe(queue).await?;
             let to_position = |counts: QueueCounts| QueuePosition {
                 ready: counts.visible,
                 held: counts.hidden + counts.delayed,
+                delayed: counts.delayed,
+                delivery_delay: settings.delay.unwrap_or_default(),
                 delay: LEASED_COUNT_DELAY,
                 order: QueueOrder::Unordered,
                 ..QueuePosition::default()
             };
-            Ok(Some(self.read_counts(queue).await?.map(to_position).unwrap_or_default()))
+            Ok(Some(settings.counts.map(to_position).unwrap_or_default()))
         })
     }
 

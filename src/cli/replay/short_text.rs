@@ -5,9 +5,11 @@ use redrive_replay::cause::row::CauseRow;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
 
+use super::result_table::answer_line;
 use super::text::{self, clean, number, row};
 use crate::actions::cause_rows::planned_rows;
 use crate::actions::replay_result::result_figures;
+use crate::actions::result_view::ResultView;
 use crate::brokers::interface::Capabilities;
 use crate::cli::cause_cells::cause_table;
 use crate::resources::conditions::ReplayReason;
@@ -82,8 +84,12 @@ impl ReplayText {
         let planned_figures = if is_limited && !summary.stayed_because.is_empty() { 3 } else { 2 };
         let is_as_planned = summary.result == ReplayReason::Completed
             && result_figures(replay, summary, number, words).len() == planned_figures;
+        let view = ResultView::of(replay, summary, words);
+        let is_one_row = view.as_ref().is_none_or(|view| view.rows.len() == 1);
         match self.length {
-            TextLength::Brief if is_as_planned => text::result_line(summary),
+            TextLength::Brief if is_as_planned && is_one_row => {
+                String::from_iter(view.as_ref().map(answer_line)) + &text::result_line(summary)
+            }
             _ => text::summary(replay, summary, words),
         }
     }

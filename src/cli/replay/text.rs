@@ -15,15 +15,18 @@ use redrive_replay::words::BrokerWords;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
 
+use super::result_table::{answer_line, result_table};
 use super::settings::settings;
 use crate::actions::cause_rows::planned_rows;
 use crate::actions::edit_examples::describe_edit;
 use crate::actions::replay_result::result_figures;
+use crate::actions::result_view::ResultView;
 use crate::brokers::interface::Capabilities;
 use crate::cli::cause_cells::cause_table;
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
+pub(in crate::cli) use crate::cli::units::number;
 use crate::resources::conditions::{ReplayReason, cut};
 use crate::resources::{
     Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
@@ -483,7 +486,9 @@ pub(super) fn result_line(ended: &ReplaySummary) -> String {
 
 /// The result of a replay.
 pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: BrokerWords) -> String {
-    let mut out = result_line(ended);
+    let view = ResultView::of(replay, ended, words);
+    let mut out = String::from_iter(view.as_ref().map(answer_line)) + &result_line(ended);
+    out.extend(view.as_ref().map(result_table));
     let figures = result_figures(replay, ended, number, words);
     if figures.is_empty() {
         return out;
@@ -505,12 +510,6 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: 
         row(&mut out, "Took", &units::span(i64::try_from(took).unwrap_or(i64::MAX)));
     }
     out
-}
-
-/// A count with commas between thousands.
-pub(in crate::cli) fn number(count: i64) -> String {
-    #[expect(clippy::cast_precision_loss, reason = "no queue holds 2^53 messages")]
-    units::count(count as f64)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use super::parts::{ago, badge, command, counted, facts, phase_badge, seconds};
 use super::planned_messages::PlannedSection;
 use super::replay::ReplayPageQuery;
 use super::replay_causes::{NewFailures, planned_causes};
-use super::{ConsoleState, PageResult, edit, replay_sections as sections};
+use super::{ConsoleState, PageResult, edit, replay_result, replay_sections as sections};
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::explanation::ExplanationLine;
@@ -122,7 +122,7 @@ fn stage_badge(state: &ConsoleReplayState) -> Markup {
             phase_badge(current.and_then(|part| part.phase()).unwrap_or(ReplayReason::Running))
         }
         Ended(ReplayReason::PreflightFailed) if state.refusal.is_some() => badge("bad", "Refused"),
-        Ended(result) => phase_badge(result),
+        Ended(result) => replay_result::result_badge(result, &state.parts),
     }
 }
 
@@ -181,12 +181,18 @@ fn stage(
 fn progress(part: &DlqReplay, words: BrokerWords) -> Markup {
     let Some(plan) = part.plan() else { return html! {} };
     let total = sections::expected(part, plan);
+    let view = replay_result::to_view(part, words);
     let message = part.succeeded().map(|condition| &condition.message);
     let message = part.summary().map(|summary| &summary.message).or(message);
     html! { section.card {
         h2 { (capitalized(sections::bound(part))) (counted(total, words.message)) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }
+        (replay_result::answer(view.as_ref()))
         p { (capitalized(message.map_or("Not started.", String::as_str))) }
-        @if let Some(progress) = part.progress() { (sections::bar(part, progress, total, words)) (sections::figures(part, progress, total, words)) }
+        @if let Some(progress) = part.progress() {
+            @if view.is_none() { (sections::bar(part, progress, total, words)) }
+            (replay_result::table(view.as_ref()))
+            (sections::figures(part, progress, total, words))
+        }
     } }
 }
 

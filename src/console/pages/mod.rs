@@ -32,6 +32,7 @@ pub(super) mod queue;
 mod recovery;
 pub(super) mod replay;
 mod replay_causes;
+mod replay_result;
 mod replay_sections;
 mod rest;
 pub(super) mod restore;

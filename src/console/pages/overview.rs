@@ -9,7 +9,8 @@ use redrive_replay::words::{BrokerWords, capitalized};
 
 use super::layout::{PageLayout, PageRefresh};
 use super::overview_rows::{self, ShownDlq};
-use super::parts::{badge, command, figure, number, operation_badge, replay_phase};
+use super::parts::{badge, command, figure, number, operation_badge};
+use super::replay_result::replay_phase;
 use super::replay_sections::expected;
 use super::{BROKER_WAIT, ConsoleState, PageResult, collection, direct_replay, opened_queues, replay};
 use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};

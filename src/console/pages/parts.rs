@@ -7,7 +7,7 @@ use redrive_topology::names;
 use crate::actions::plan_listing::ListedMessage;
 use crate::resources::conditions::{PipelineCondition, ReplayReason};
 use crate::resources::field_phrase::FieldPhrase;
-use crate::resources::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
+use crate::resources::{Condition, ReplayOperation, RetryPipeline, Time};
 
 /// The longest error in a table, in characters.
 pub(super) const MAX_ERROR: usize = 200;
@@ -104,14 +104,6 @@ pub(super) fn phase_badge(phase: ReplayReason) -> Markup {
         _ => "bad",
     };
     badge(tone, &split_words(phase.as_str()))
-}
-
-pub(super) fn replay_phase(replay: &DlqReplay) -> Markup {
-    match replay.phase() {
-        Some(ReplayReason::Paused) if replay.admission().is_none() => badge("warn", "Not started"),
-        Some(phase) => phase_badge(phase),
-        None => badge("plain", "Waiting for the operator"),
-    }
 }
 
 /// The command that does the same as the buttons next to it.

@@ -9,9 +9,10 @@ use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{NO_REQUESTER, badge, command, counted, link_button, operation_badge, replay_phase};
+use super::parts::{NO_REQUESTER, badge, command, counted, link_button, operation_badge};
 use super::planned_messages::{PlannedSection, permitted_queue};
 use super::replay_causes::{NewFailures, known_causes, planned_causes};
+use super::replay_result::replay_phase;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
 use crate::actions::approve::{Approver, approvable, approve, has_unmapped_requester, review};
 use crate::actions::cluster::Connected;

@@ -9,6 +9,7 @@ use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 
 use super::parts::{ago, command, counted, date, facts, figure, number, plain_text, seconds, split_words};
+use super::replay_result;
 use crate::actions::approve::has_unmapped_requester;
 use crate::actions::audit::{needs_stream, read_records};
 use crate::actions::replay_result::result_figures;
@@ -101,12 +102,14 @@ pub(super) fn progress(replay: &DlqReplay, words: BrokerWords) -> Markup {
         (&capitalized(operation.verb(words)), progress.is_some() && summary.is_some()),
         ("Result", summary.is_some()),
     ];
+    let view = replay_result::to_view(replay, words);
     let current = steps.iter().position(|(_, is_done)| !is_done).filter(|_| summary.is_none());
     html! {
         section.card {
             ol.steps { @for (index, (name, is_done)) in steps.into_iter().enumerate() {
                 li.done[is_done] aria-current=[(current == Some(index)).then_some("step")] { (name) }
             } }
+            (replay_result::answer(view.as_ref()))
             p #message { @if is_unstarted { "The plan is ready, and no " (words.message) " was " (operation.participle(words)) ". Read the plan, then start the " (operation.noun()) "." }
             @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No " (words.message) " was " (operation.participle(words)) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
             @else {
@@ -115,7 +118,8 @@ pub(super) fn progress(replay: &DlqReplay, words: BrokerWords) -> Markup {
             @if let Some(time) = next_test(replay) {
                 p.notice.warn { b { "Next test at " (date(Some(seconds(time)))) ". " } "If the consumer is fixed, choose Test now." }
             }
-            @if let Some(progress) = progress { (bar(replay, progress, total, words)) }
+            @if let Some(progress) = progress.filter(|_| view.is_none()) { (bar(replay, progress, total, words)) }
+            (replay_result::table(view.as_ref()))
         }
         @if let Some(progress) = progress { (figures(replay, progress, total, words)) }
     }

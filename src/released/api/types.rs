@@ -170,6 +170,7 @@ frozen_struct! {
         eta: Option<Duration>,
         last_checkpoint: Option<Time>,
     }
+    added { has_more_to_move, causes }
 }
 
 frozen_struct! {

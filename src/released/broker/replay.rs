@@ -6,10 +6,10 @@ pub use redrive_replay::selection::classifier::MessageClassifier;
 pub use redrive_replay::settings::ReplayControls;
 
 #[allow(deprecated, reason = "the released path of the wrapper")]
-pub use self::run::{Assignment, Journal, run};
+pub use self::run::{Assignment, Journal, RunReport, run};
 pub use crate::brokers::rabbitmq::convert;
 pub use crate::brokers::rabbitmq::replay::{ReplayedQueue, ReplayedQueue as ReplaySource, lock, preflight};
-pub use crate::replay_worker::transfer::{MovedMessage, RunReport};
+pub use crate::replay_worker::transfer::MovedMessage;
 
 #[doc(hidden)]
 pub mod examine {

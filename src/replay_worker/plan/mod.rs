@@ -213,13 +213,15 @@ fn add_guard_waits(
     check: &dyn PlanCheck,
     counter: &SelectionCounter,
 ) -> Duration {
-    if check.failure_time().is_none() || ReplayOperation::of(run) != ReplayOperation::Replay {
+    // A leased queue tests only if failures can return to it.
+    let is_untested = counter.broker.capabilities().has_leased_reads && check.failure_time().is_none();
+    if is_untested || ReplayOperation::of(run) != ReplayOperation::Replay {
         return paced;
     }
     let groups = counter.groups.count_planned();
     let units = if groups > 0 { groups } else { counter.movable() };
     let units = (units as u64).min(run.limits.messages.unwrap_or(u64::MAX));
-    let waits = guard_waits(units, &run.guard);
+    let waits = guard_waits(units, &run.pace, &run.guard, counter.broker);
     Duration::from_secs((paced.to_std() + waits).as_secs().cast_signed())
 }
 
@@ -258,7 +260,7 @@ pub(crate) fn build_classifier(
     let wire = Wire { frame_max: max_header_size, max_body: None };
     let clock = Box::new(clock::epoch_millis);
     let classifier = ReplayClassifier::new(selection, run.target.clone(), run.rewriting.clone(), wire, clock);
-    let groups = run.groups.as_ref().map(|list| GroupScope {
+    let groups = run.planned.groups.as_ref().map(|list| GroupScope {
         groups: list.to_groups(),
         work_queue: run.requires_work_queue.then(|| run.rewriting.work_queue.clone()),
     });
@@ -266,7 +268,7 @@ pub(crate) fn build_classifier(
         .in_groups(groups)
         .through(run.replay_exchange.clone())
         .with_compatibility(run.compatibility)
-        .ending_at(run.end_offsets.clone())
+        .ending_at(run.planned.end_offsets.clone())
         .with_recovery(run.recovery.clone())
         .with_edit(run.edit.clone()))
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::plan::messages::PlannedMessages;
-use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::plan::settings::{PlannedFacts, RunSettings};
 use redrive_replay::settings::ReplayTarget;
 
 use super::LATER_FINDINGS;
@@ -38,19 +38,26 @@ impl WorkerPlan {
         self.shown.stored_digest() == self.messages.as_ref().map(|all| all.digest()).as_deref()
     }
 
-    /// Moves a list of groups into the settings, so that `messages` remains only for an exact plan.
-    pub(in crate::replay_worker) fn take_groups(&mut self) {
-        self.run.groups = self.messages.take_if(|_| self.shown.moves_groups());
+    /// Adds the facts of the plan to the settings. `messages` remains only for an exact plan.
+    pub(in crate::replay_worker) fn bound(mut self) -> Self {
+        let groups = self.messages.take_if(|_| self.shown.moves_groups());
         // The cut-off can't exclude the older messages that fail after the plan.
-        if self.run.groups.is_some() && self.run.target == ReplayTarget::Discard {
+        if groups.is_some() && self.run.target == ReplayTarget::Discard {
             let planned = self.shown.in_queue.max(self.shown.matching).unsigned_abs();
             self.run.limits.messages =
                 Some(self.run.limits.messages.map_or(planned, |limit| limit.min(planned)));
         }
+        self.run.planned = PlannedFacts {
+            end_offsets: self.shown.end_offsets.clone().map(Into::into),
+            is_exact: self.messages.is_some(),
+            routes: self.to_planned_routes(),
+            groups,
+        };
+        self
     }
 
     /// `None` if the plan has checked no exits, or may have omitted routes or findings.
-    pub(in crate::replay_worker) fn to_planned_routes(&self) -> Option<PlannedRoutes> {
+    fn to_planned_routes(&self) -> Option<PlannedRoutes> {
         let ReplayPlan { matching, routes, findings, .. } = &self.shown;
         let is_complete = routes.len() < MAX_PLAN_ITEMS && findings.len() < MAX_PLAN_ITEMS - LATER_FINDINGS;
         (*matching > 0 && is_complete).then(|| PlannedRoutes {

@@ -2,100 +2,86 @@
 
 use std::time::Duration;
 
-use redrive_replay::count::Count;
 use redrive_replay::exits::UnverifiedExits;
+use redrive_replay::results::progress::EvidenceGrade;
 use redrive_replay::results::returns::ReturnCauses;
+use redrive_replay::run::FinalCheck;
 use redrive_replay::words::BrokerWords;
 
 use super::outcome::{outcome, with};
+use crate::replay_worker::store::RequestedEnd;
 use crate::resources::conditions::{ReplayReason, now};
 use crate::resources::{self, ProgressOutcome};
 
-/// The result of the check for failures at the end of a replay.
-#[derive(Clone, Debug)]
-pub(in crate::replay_worker) struct FinalCheck {
-    pub(in crate::replay_worker) moved: u64,
-    pub(in crate::replay_worker) returned: Count,
+const CONTRADICTED: &str = "messages have failed after they counted as finished";
+
+/// The check for failures at the end of a replay, with what the worker knows in addition.
+pub(in crate::replay_worker) struct Verdict<'a> {
+    pub(in crate::replay_worker) check: &'a FinalCheck,
     pub(in crate::replay_worker) causes: ReturnCauses,
-    /// The moved messages that are not known to have left the target. Returns can be among them.
-    pub(in crate::replay_worker) unfinished: u64,
+    pub(in crate::replay_worker) exits: &'a UnverifiedExits,
     pub(in crate::replay_worker) has_retry_queues: bool,
-    /// A client that commits automatically can commit a record that is still in work.
-    pub(in crate::replay_worker) counts_commits: bool,
-    pub(in crate::replay_worker) waited: Duration,
-    pub(in crate::replay_worker) exits: UnverifiedExits,
     pub(in crate::replay_worker) is_automatic: bool,
+    pub(in crate::replay_worker) words: BrokerWords,
 }
 
-impl FinalCheck {
-    pub(in crate::replay_worker) fn new(moved: u64, is_automatic: bool) -> Self {
-        Self {
-            moved,
-            returned: Count::Complete(0),
-            causes: ReturnCauses::default(),
-            unfinished: 0,
-            has_retry_queues: false,
-            counts_commits: false,
-            waited: Duration::ZERO,
-            exits: UnverifiedExits::default(),
-            is_automatic,
-        }
+impl Verdict<'_> {
+    /// Whether every finished message that has failed was counted.
+    pub(super) fn has_seen_all_failures(&self) -> bool {
+        self.check.returned.gap().is_none() && self.exits.describe().is_none()
     }
 
-    /// The moved messages that can still fail.
-    pub(in crate::replay_worker) fn unknown(&self) -> u64 {
-        self.unfinished.min(self.moved.saturating_sub(self.returned.at_least()))
+    /// A run that has not waited reports no unfinished messages, because it knows nothing of any.
+    fn unknown(&self) -> u64 {
+        self.check.waited.map_or(0, |_| self.check.unknown())
     }
 
-    /// "None failed again" needs finished messages, a complete count, and exits that all lead to the counted queues.
-    pub(in crate::replay_worker) fn add_to(
-        &self,
-        reached: ProgressOutcome,
-        words: BrokerWords,
-    ) -> ProgressOutcome {
-        let is_uncertain = self.exits.describe().is_some() || self.unfinished > 0;
-        let waited = span(self.waited);
-        let ended = match (self.returned.at_least(), self.returned.gap()) {
-            (1.., _) => self.add_returned(reached, is_uncertain, words),
+    /// "None failed again" needs proof that all are finished, a complete count, and exits that all lead to the counted
+    /// queues.
+    pub(in crate::replay_worker) fn add_to(&self, reached: ProgressOutcome) -> ProgressOutcome {
+        let FinalCheck { returned, unfinished, grade, waited, .. } = self.check;
+        let is_uncertain = self.exits.describe().is_some() || *unfinished > 0;
+        let waited = span(waited.unwrap_or_default());
+        let ended = match (returned.at_least(), returned.gap()) {
+            (1.., _) => self.add_returned(reached, is_uncertain),
             (0, Some(why)) => with(reached, &format!("whether some failed again is unknown: {why}")),
-            (0, None) if is_uncertain => with(reached, &format!("no failure was seen within {waited}")),
+            (0, None) if is_uncertain || *grade < EvidenceGrade::Proof => {
+                with(reached, &format!("no failure was seen within {waited}"))
+            }
             (0, None) => with(reached, &format!("none failed again within {waited}")),
         };
-        let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown(words)];
+        let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown()];
         let ended = clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause));
-        with_exits(ProgressOutcome { finished: now(), ..ended }, &self.exits)
+        with_exits(ProgressOutcome { finished: now(), ..ended }, self.exits)
     }
 
     fn describe_finished(&self) -> Option<String> {
-        let finished = self.moved.saturating_sub(self.returned.complete()? + self.unknown());
-        let verb = if self.counts_commits { "committed" } else { "finished" };
-        (finished > 0 && self.exits.describe().is_none()).then(|| format!("consumers {verb} {finished}"))
+        let finished = self.check.moved.saturating_sub(self.check.returned.at_least() + self.unknown());
+        let verb = if self.check.grade == EvidenceGrade::Proof { "finished" } else { "committed" };
+        (finished > 0 && self.has_seen_all_failures()).then(|| format!("consumers {verb} {finished}"))
     }
 
-    fn describe_unknown(&self, words: BrokerWords) -> Option<String> {
-        let place = if self.has_retry_queues {
-            &format!("the target or its retry {}", words.queues)
-        } else {
-            "the target"
+    fn describe_unknown(&self) -> Option<String> {
+        let place = match self.has_retry_queues {
+            true => &format!("the target or its retry {}", self.words.queues),
+            false => "the target",
         };
-        (self.unknown() > 0)
-            .then(|| format!("not yet known: up to {} may still be in {place}", self.unknown()))
+        let unknown = self.unknown();
+        (unknown > 0).then(|| match self.check.grade {
+            EvidenceGrade::Contradicted => {
+                format!("not verified: {unknown} may still fail, because {CONTRADICTED}")
+            }
+            _ => format!("not yet known: up to {unknown} may still be in {place}"),
+        })
     }
 
-    fn add_returned(
-        &self,
-        reached: ProgressOutcome,
-        is_uncertain: bool,
-        words: BrokerWords,
-    ) -> ProgressOutcome {
-        let returned = self.returned.at_least();
-        let may_be_more = returned < self.moved && (is_uncertain || self.returned.gap().is_some());
+    fn add_returned(&self, reached: ProgressOutcome, is_uncertain: bool) -> ProgressOutcome {
+        let FinalCheck { moved, returned, .. } = self.check;
+        let count = returned.at_least();
+        let may_be_more = count < *moved && (is_uncertain || returned.gap().is_some());
         let bound = if may_be_more { "at least " } else { "" };
-        let text = format!(
-            "{bound}{returned} of {} moved {messages} failed again",
-            self.moved.max(returned),
-            messages = words.messages
-        );
+        let text =
+            format!("{bound}{count} of {} moved {} failed again", count.max(*moved), self.words.messages);
         if reached.result != ReplayReason::Completed {
             return with(reached, &text);
         }
@@ -105,6 +91,24 @@ impl FinalCheck {
         };
         outcome(ReplayReason::MessagesReturned, &format!("{text}: {next}"))
     }
+}
+
+/// A cancelled resource keeps the result of released versions, which scripts and alerts rely on.
+pub(in crate::replay_worker) fn ended_before_count(
+    reached: ProgressOutcome,
+    end: &RequestedEnd,
+    causes: Option<String>,
+) -> ProgressOutcome {
+    let is_only_interrupted =
+        reached.result == ReplayReason::Completed && *end == RequestedEnd::interruption();
+    let text = match causes {
+        Some(causes) => format!("{causes}; the replay was ended before the other results were known"),
+        None => {
+            "whether some failed again is unknown: the replay was ended before they were counted".to_owned()
+        }
+    };
+    let ended = with(ProgressOutcome { result: ReplayReason::CompletedWithFailures, ..reached }, &text);
+    if is_only_interrupted { ProgressOutcome { result: end.reason, ..ended } } else { ended }
 }
 
 /// Names the exits that moved messages may have taken unnoticed. An exit that has begun to drop them is a failure.
@@ -118,16 +122,25 @@ pub(in crate::replay_worker) fn with_exits(
     with(ProgressOutcome { result, ..ended }, &format!("not verified: {described}"))
 }
 
-pub(in crate::replay_worker) fn span(time: Duration) -> resources::Duration {
+fn span(time: Duration) -> resources::Duration {
     resources::Duration::from_secs(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
 }
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::count::Count;
     use rstest::rstest;
 
     use super::*;
     use crate::brokers::interface::Capabilities;
+
+    #[test]
+    fn interruption_of_the_final_wait_reports_only_failures_that_happened() {
+        let result =
+            |reached| ended_before_count(outcome(reached, ""), &RequestedEnd::interruption(), None).result;
+        assert_eq!(result(ReplayReason::Completed), ReplayReason::Cancelled);
+        assert_eq!(result(ReplayReason::CompletedWithFailures), ReplayReason::CompletedWithFailures);
+    }
 
     fn dropped() -> UnverifiedExits {
         UnverifiedExits { dropped: Some("the route was gone".to_owned()), ..UnverifiedExits::default() }
@@ -158,11 +171,29 @@ mod tests {
         #[case] wanted: &str,
     ) {
         let waited = Duration::from_secs(10);
-        let check = FinalCheck { returned, waited, exits, ..FinalCheck::new(5, false) };
+        let grade = EvidenceGrade::Proof;
+        let check = FinalCheck {
+            moved: 5,
+            returned,
+            unfinished: 0,
+            grade,
+            has_undelivered: false,
+            waited: Some(waited),
+        };
+        let words = Capabilities::RABBITMQ.words;
+        let causes = ReturnCauses::default();
+        let verdict = Verdict {
+            check: &check,
+            causes,
+            exits: &exits,
+            has_retry_queues: false,
+            is_automatic: false,
+            words,
+        };
         let mut reached = outcome(ReplayReason::Completed, "moved");
         let end_of_wait = reached.finished.0;
         reached.finished.0 -= waited;
-        let ended = check.add_to(reached, Capabilities::RABBITMQ.words);
+        let ended = verdict.add_to(reached);
         assert!(ended.finished.0 >= end_of_wait, "the wait is part of the replay");
         let text = format!("{}: {}", ended.result, ended.message);
         assert!(text.starts_with(wanted), "{text}");

@@ -1,86 +1,117 @@
-//! From the end of a transfer to the outcome of its runs.
+//! From the end of a part to the outcome in its status.
 
-use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_topology::finding_code::FindingCode;
+use redrive_replay::run::{FinalCheck, Part, PartEnd, PartResult, PartState};
 
 use super::{WorkResult, Worker};
-use crate::brokers::interface::Capabilities;
-use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts};
-use crate::replay_worker::report::verdict::with_exits;
-use crate::resources::StayReason;
-use crate::resources::conditions::ReplayReason;
+use crate::replay_worker::report::causes::to_cause_results;
+use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts, with_unreviewed_warning};
+use crate::replay_worker::report::verdict::{Verdict, ended_before_count, with_exits};
+use crate::resources::ProgressOutcome;
 
-/// One worker, or several that share their last reads of the queue. They have the same queue, limits and controls. Each
-/// list of results is in the order of the workers.
-#[derive(Clone, Copy)]
-pub(super) struct WorkerGroup<'a>(pub(super) &'a [&'a Worker]);
+const UNDELIVERED: &str = "more messages have left the target than the broker has counted deliveries, so moved ones may have been purged or dropped, or have expired";
 
-impl WorkerGroup<'_> {
-    pub(super) fn capabilities(&self) -> Capabilities {
-        self.0.first().map(|worker| worker.capabilities()).unwrap_or_default()
+impl Worker {
+    pub(super) fn conclude(&self, part: &Part) -> WorkResult {
+        let Some(PartEnd::Ended(result)) = part.end() else { return WorkResult::Interrupted };
+        let plan = &self.task.plan;
+        let state = part.state();
+        let has_moved = part.moved() > 0 || result.check.is_some();
+        let mut exits = if has_moved { self.record_exits() } else { Default::default() };
+        let check = result.check.as_ref();
+        if check.is_some_and(|check| check.has_undelivered) {
+            exits.add(UNDELIVERED.to_owned());
+        }
+        let verdict = check.map(|check| Verdict {
+            check,
+            causes: self.task.returns.causes(),
+            exits: &exits,
+            has_retry_queues: !self.task.retry_queues().is_empty(),
+            is_automatic: part.facts().is_automatic,
+            words: self.capabilities().words,
+        });
+        let mut outcome = self.to_outcome(result, state, verdict.as_ref());
+        if verdict.is_none() || result.is_cut_short || !result.outcome.is_at_end() {
+            outcome = with_exits(outcome, &exits);
+        }
+        if let Some(verdict) = verdict {
+            self.progress.conclude(|conclusion| {
+                conclusion.causes =
+                    to_cause_results(&plan.shown, state, &verdict, &self.task.returns.causes_by_origin());
+            });
+        }
+        let outcome = self.with_leftovers(with_unverified_moves(outcome, state, check));
+        WorkResult::Ended(with_unreviewed_warning(outcome, plan))
     }
 
-    /// Accounts for all planned messages, and counts those that have failed again.
-    pub(super) async fn conclude(self, mut ended: ReplayOutcome) -> Vec<WorkResult> {
-        let Some(first) = self.0.first() else { return Vec::new() };
-        let plan = &first.task.plan;
-        // Messages that arrived after an exact plan don't concern it.
-        if ended == ReplayOutcome::ScanLimitReached
-            && plan.messages.is_some()
-            && plan.shown.finding(FindingCode::ScanLimit).is_none()
-        {
-            ended = ReplayOutcome::Completed;
+    fn to_outcome(
+        &self,
+        result: &PartResult,
+        state: &PartState,
+        verdict: Option<&Verdict<'_>>,
+    ) -> ProgressOutcome {
+        let plan = &self.task.plan;
+        let requested = self.supervision.requested_end();
+        let causes = self.task.returns.causes().describe();
+        let mut progress = self.progress.to_status();
+        if !result.outcome.is_at_end() {
+            let ended = with_counts(outcome_of(result.outcome.clone(), requested, plan), plan, &progress);
+            return self.with_unfinished(causes.as_deref().into_iter().fold(ended, with), state);
         }
-        if !ended.is_at_end() {
-            return self.end_early(ended).await;
-        }
-        let is_accounted = if first.task.is_leased() {
-            first.account_by_last_pass(StayReason::Unchecked);
-            true
-        } else {
-            first.until_grace_ends(async |stop| self.account_for_plans(&stop).await).await
-        };
-        if !is_accounted && first.stop.is_cancelled() {
-            return self.0.iter().map(|_| WorkResult::Interrupted).collect();
-        }
-        let mut reached = Vec::new();
-        for worker in self.0 {
-            reached
-                .push(worker.progress.update(|progress| at_end(ended.clone(), &worker.task.plan, progress)));
-        }
-        Box::pin(self.with_returns(reached)).await
-    }
-
-    /// Counts what runs that have not reached their end leave in the queue, and what has failed again so far.
-    pub(super) async fn end_early(self, ended: ReplayOutcome) -> Vec<WorkResult> {
-        let Some(first) = self.0.first() else { return Vec::new() };
-        let requested = first.supervision.requested_end();
-        // The other requested ends withdraw the permission to read the queue.
-        let may_read = requested.as_ref().is_none_or(|end| end.reason == ReplayReason::Cancelled);
-        if first.task.is_leased() {
-            first.account_by_last_pass(StayReason::NotReached);
-        } else if may_read {
-            let count = async |stop| {
-                self.account_for_plans(&stop).await;
-                for worker in self.0 {
-                    worker.count_missing_by_depth().await;
-                }
-                self.count_returns_so_far(&stop).await;
-            };
-            first.until_grace_ends(count).await;
-        }
-        let mut results = Vec::new();
-        for worker in self.0 {
-            let plan = &worker.task.plan;
-            let outcome = outcome_of(ended.clone(), requested.clone(), plan);
-            let outcome = worker.progress.update(|progress| with_counts(outcome, plan, progress));
-            let outcome = worker.task.returns.causes().describe().as_deref().into_iter().fold(outcome, with);
-            let mut outcome = worker.with_missing_evidence(worker.with_unfinished(outcome));
-            if worker.progress.update(|progress| progress.replayed) > 0 {
-                outcome = with_exits(outcome, &worker.unverified_exits());
+        let reached = at_end(result.outcome.clone(), plan, &mut progress);
+        self.progress.conclude(|conclusion| conclusion.disappeared = Some(progress.disappeared));
+        match (verdict, requested.filter(|_| result.is_cut_short)) {
+            (None, _) => reached,
+            (Some(_), Some(end)) => ended_before_count(reached, &end, causes),
+            (Some(verdict), None) if verdict.check.waited.is_none() => {
+                verdict.add_to(self.with_unfinished(reached, state))
             }
-            results.push(WorkResult::Ended(worker.with_leftovers(outcome)));
+            (Some(verdict), None) => {
+                let unknown = if verdict.is_automatic { 0 } else { verdict.check.unknown() };
+                self.progress.conclude(|conclusion| conclusion.unfinished = Some(unknown));
+                verdict.add_to(reached)
+            }
         }
-        results
     }
+
+    /// Adds the messages that the last round of an adaptive replay has not waited for.
+    fn with_unfinished(&self, ended: ProgressOutcome, state: &PartState) -> ProgressOutcome {
+        let queues = self.capabilities().words.queues;
+        match state.findings.unfinished {
+            0 => ended,
+            count => with(ended, &format!("{count} may still be in the target or its retry {queues}")),
+        }
+    }
+
+    /// Adds the originals that the counts of returns have found, as possible duplicates.
+    fn with_leftovers(&self, ended: ProgressOutcome) -> ProgressOutcome {
+        let returns = &self.task.returns;
+        let count = returns.found_leftovers().min(self.progress.to_status().replayed.unsigned_abs());
+        if count == 0 {
+            return ended;
+        }
+        self.progress
+            .conclude(|conclusion| conclusion.leftovers = count.saturating_sub(returns.possible_leftovers()));
+        let text = format!(
+            "an outage has brought back up to {count} originals of moved messages: discard those that consumers have handled"
+        );
+        with(ended, &text)
+    }
+}
+
+/// Adds the messages that have moved although the results of earlier ones were unknown.
+fn with_unverified_moves(
+    ended: ProgressOutcome,
+    state: &PartState,
+    check: Option<&FinalCheck>,
+) -> ProgressOutcome {
+    let for_deadline = Some(state.findings.moved_for_deadline).filter(|count| *count > 0);
+    let is_proven = check.is_some_and(|check| check.unknown() == 0 && check.returned.gap().is_none());
+    let without_evidence = Some(state.moved_without_evidence).filter(|count| *count > 0 && !is_proven);
+    let clauses = [
+        for_deadline.map(|count| format!("{count} moved without waiting for results, to meet the deadline")),
+        without_evidence.map(|count| {
+            format!("not verified: {count} moved while nothing showed the results of earlier ones")
+        }),
+    ];
+    clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause))
 }

@@ -1,127 +1,87 @@
-//! After the last message: waits until the consumers have finished the moved messages.
+//! Reads how far the consumers of a part have got.
 
-use std::time::Duration;
+use futures::future::try_join_all;
+use redrive_replay::evidence::{ConsumerSample, Evidence};
+use redrive_replay::recovery::adaptive::TargetSample;
+use redrive_replay::results::progress::{ConsumerProgress, ProgressSample, QueuePosition};
 
-use redrive_replay::results::progress::{LEASED_COUNT_DELAY, MAX_JOB_TIME};
-use redrive_replay::results::returns::ReleasedQueue;
-use redrive_replay::settings::thresholds::STATISTICS_DELAY;
-use tokio::time::Instant;
+use super::task::{ReplayTask, log_unknown_depth};
+use crate::brokers::interface::{BrokerError, unless_missing};
 
-use super::Worker;
-use super::consumer_watch::{ConsumerReport, MIN_SAMPLE_INTERVAL};
-use crate::replay_worker::report::verdict::{FinalCheck, span};
-use crate::replay_worker::transfer::left_in_queue;
-use crate::resources::ProgressState;
-use crate::resources::conditions::shortened;
+impl ReplayTask {
+    /// If an earlier worker has moved messages, the queues no longer show what they had before. In a target with a TTL
+    /// these are few, and the pace needs the number of the live messages.
+    pub(super) async fn begin_evidence(&self, has_moved: bool) -> Evidence {
+        let has_ttl = self.exits().is_some_and(|exits| exits.current().paces_expiry());
+        let before = if has_moved && !has_ttl { None } else { self.read_sample().await.ok().flatten() };
+        let progress = ConsumerProgress::new(before.unwrap_or_default(), self.failure_time());
+        Evidence::new(if has_moved { progress.after_earlier_moves() } else { progress })
+    }
 
-/// The interval between reads of the target's settings and of the replayed queue's depth.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(3);
-
-const UNDELIVERED: &str = "more messages have left the target than the broker has counted deliveries, so moved ones may have been purged or dropped, or have expired";
-
-impl Worker {
-    /// Waits for `waitForReturns`, and until no message is outstanding or consumers stand still. `moved` is the maximum
-    /// number of messages that have moved. `None` if the worker is stopped.
-    pub(super) async fn wait_for_consumers(&self, moved: u64, check: &mut FinalCheck) -> Option<()> {
-        let consumers = &self.evidence.as_ref()?.consumers;
-        let last = self.progress.checkpoint_so_far()?;
-        let mut released = ReleasedQueue::new(left_in_queue(last.fence, &last.counts).count);
-        let began = Instant::now();
-        let mut refreshed = began;
-        let report = loop {
-            let report = consumers.observe(moved).await;
-            check.waited = began.elapsed();
-            let wait = self.describe_wait(&report, moved, check.waited);
-            if wait.is_none() || refreshed.elapsed() >= REFRESH_INTERVAL {
-                self.refresh_exits(check).await;
-                self.count_released_queue(&mut released, check.waited).await;
-                refreshed = Instant::now();
+    pub(super) async fn sample_consumers(&self) -> ConsumerSample {
+        let error = match self.read_sample().await {
+            Ok(Some(sample)) => return ConsumerSample::Read(sample),
+            Ok(None) => {
+                return ConsumerSample::Unreadable(
+                    "the broker does not report the depth of the target".to_owned(),
+                );
             }
-            let Some(wait) = wait else { break report };
-            self.report_waiting(wait);
-            if self.is_over_within(MIN_SAMPLE_INTERVAL).await {
-                return None;
-            }
+            Err(error) => error,
         };
-        check.unfinished = moved.saturating_sub(report.finished.certain);
-        // The possible duplicates among the `moved` messages may never have arrived.
-        if report.undelivered > moved.saturating_sub(check.moved) {
-            check.exits.add(UNDELIVERED.to_owned());
-        }
-        check.counts_commits = self.task.plan.broker.storage().topics().is_some();
-        check.has_retry_queues = consumers.has_retry_queues();
-        if let Some(why) = report.problem.filter(|_| check.unfinished > 0) {
-            check.add_gap(why);
-        }
-        if released.may_have_lost_returns() {
-            check.add_gap("another client has taken new dead letters during the wait");
-        }
-        Some(())
-    }
-
-    /// `None` if the wait is over.
-    fn describe_wait(&self, report: &ConsumerReport, moved: u64, waited: Duration) -> Option<String> {
-        let guard = self.supervision.controls.borrow().guard.clone();
-        let failure_time = self.task.plan.run.failure_time.duration();
-        let time_left = self.time_to_deadline();
-        let is_failure_in_time = failure_time <= time_left.saturating_add(waited);
-        let patience = MAX_JOB_TIME + if is_failure_in_time { failure_time } else { Duration::ZERO };
-        // A leased queue does not show whether it has consumers.
-        let expects_consumers = guard.require_consumers || !self.task.is_leased();
-        let can_learn_more = expects_consumers
-            && !report.is_target_missing
-            && (is_failure_in_time || report.problem.is_none())
-            && report.standstill.min(waited) < patience;
-        let has_time = !guard.wait_for_returns.is_zero() && !time_left.is_zero();
-        let is_unknown = report.finished.presumed < moved || report.awaits_deliveries;
-        if is_unknown && can_learn_more && has_time {
-            return Some("waiting until the consumers have finished them".to_owned());
-        }
-        (waited < guard.wait_for_returns).then(|| {
-            format!(
-                "waiting {} for {messages} that fail again",
-                span(guard.wait_for_returns),
-                messages = self.capabilities().words.messages
-            )
-        })
-    }
-
-    /// Messages that still wait in the target can take an exit that has changed since their move.
-    async fn refresh_exits(&self, check: &mut FinalCheck) {
-        self.unverified_exits();
-        if let Some(target) = self.task.exits()
-            && let Err(error) = target.refresh().await
-        {
-            check.add_gap(format!("the settings of the target can't be read: {error}"));
+        tracing::debug!(%error, "the moved messages can't be followed");
+        let why = format!("the depth of the target can't be read: {error}");
+        match error {
+            BrokerError::NotFound { .. } => ConsumerSample::TargetMissing(why),
+            _ => ConsumerSample::Unreadable(why),
         }
     }
 
-    async fn count_released_queue(&self, released: &mut ReleasedQueue, waited: Duration) {
-        let delay = if self.task.is_leased() { LEASED_COUNT_DELAY } else { STATISTICS_DELAY };
-        if let Ok(Some(depth)) = self.task.replayed_depth().await {
-            released.record_depth(depth, waited < delay);
+    /// `None` if a queue can't be counted for now.
+    async fn read_sample(&self) -> Result<Option<ProgressSample>, BrokerError> {
+        let Some(target) = self.followed_queue() else { return Ok(Some(ProgressSample::default())) };
+        let target = self.read_position(&target).await?;
+        let names = self.retry_queues();
+        let reads = Vec::from_iter(names.iter().map(|queue| self.read_retry_queue(queue)));
+        let retry_queues: Option<Vec<_>> = try_join_all(reads).await?.into_iter().collect();
+        Ok(target.zip(retry_queues).map(|(target, retry_queues)| ProgressSample { target, retry_queues }))
+    }
+
+    async fn read_retry_queue(&self, queue: &str) -> Result<Option<QueuePosition>, BrokerError> {
+        Ok(unless_missing(self.read_position(queue).await)?.unwrap_or(Some(QueuePosition::empty())))
+    }
+
+    async fn read_position(&self, queue: &str) -> Result<Option<QueuePosition>, BrokerError> {
+        let read = match self.transfer().and_then(|transfer| transfer.read_position(queue)) {
+            Some(read) => read.await.map(Some),
+            None => self.plan.broker.read_position(&self.plan.run.vhost, queue).await,
+        };
+        match read {
+            Err(BrokerError::Forbidden { .. }) => Ok(Some(QueuePosition::default())),
+            read => read,
         }
     }
 
-    pub(super) fn report_waiting(&self, text: String) {
-        let words = self.capabilities().words;
-        let pause = self.supervision.controls.borrow().pause.clone();
-        if let Some(why) = pause {
-            return self.pause(&why);
-        }
-        self.progress.update(|progress| {
-            progress.queue_released = true;
-            progress.state = Some(ProgressState::Running);
-            let state = if progress.moved() >= self.task.plan.total() {
-                format!("all {} have moved", words.messages)
-            } else {
-                format!("no more {} move", words.messages)
-            };
-            if progress.message.replace(shortened(format!("{state}; {text}"))) != progress.message {
-                tracing::info!(why = text, "the replay waits");
+    /// The ready and unacknowledged messages of the target and its retry queues. `None` if the broker does not report
+    /// them.
+    pub(super) async fn target_depth(&self) -> Option<u64> {
+        let queues = &self.draining | &self.delay_queues();
+        self.plan.broker.count_all(&self.plan.run.vhost, &queues).await.inspect_err(log_unknown_depth).ok()?
+    }
+
+    /// The depth, and the backlog of the queues that moved messages reach first. If any read fails, the depth is unknown.
+    pub(super) async fn sample_load(&self) -> TargetSample {
+        let mut target = TargetSample::default();
+        target.counts.depth = self.target_depth().await;
+        for queue in &self.draining {
+            if self.plan.retry_queues.contains(queue) {
+                continue;
             }
-            progress.rate = None;
-            progress.eta = None;
-        });
+            let read = self.plan.broker.read_activity(&self.plan.run.vhost, queue).await;
+            let Ok(activity) = read.inspect_err(log_unknown_depth) else { return TargetSample::default() };
+            target.held += activity.held;
+            target.counts.ready += activity.ready;
+            target.counts.delivered += activity.delivered;
+        }
+        target
     }
 }

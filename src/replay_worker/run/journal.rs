@@ -1,7 +1,5 @@
 //! Writes the audit records and checkpoints of a run.
 
-use std::sync::Arc;
-
 use futures::future::BoxFuture;
 use redrive_replay::engine::outcome::Checkpoint;
 
@@ -10,12 +8,12 @@ use crate::replay_worker::report::progress::Progress;
 use crate::replay_worker::transfer::{JournalError, MovedMessage, TransferJournal};
 use crate::resources::conditions::shortened;
 
-pub(super) struct RunJournal {
+pub(super) struct RunJournal<'a> {
     pub(super) trail: AuditTrail,
-    pub(super) progress: Arc<Progress>,
+    pub(super) progress: &'a Progress,
 }
 
-impl TransferJournal for RunJournal {
+impl TransferJournal for RunJournal<'_> {
     fn record(&self, entries: Vec<MovedMessage>) -> BoxFuture<'_, Result<(), JournalError>> {
         Box::pin(async move {
             let count = i64::try_from(entries.len()).unwrap_or(i64::MAX);
@@ -26,11 +24,11 @@ impl TransferJournal for RunJournal {
             }
             match recorded {
                 Recorded::InStream => {
-                    self.progress.update(|progress| progress.audited = more(progress.audited))
+                    self.progress.update(|state| state.audit.audited = more(state.audit.audited))
                 }
-                Recorded::Refused(error) => self.progress.update(|progress| {
-                    progress.unaudited = more(progress.unaudited);
-                    progress.audit_error = Some(shortened(error.to_string()));
+                Recorded::Refused(error) => self.progress.update(|state| {
+                    state.audit.unaudited = more(state.audit.unaudited);
+                    state.audit.error = Some(shortened(error.to_string()));
                 }),
                 Recorded::WithoutStream => {}
             }
@@ -42,7 +40,7 @@ impl TransferJournal for RunJournal {
         self.trail.has_archive()
     }
 
-    fn checkpoint(&self, checkpoint: Checkpoint) -> BoxFuture<'_, Result<(), JournalError>> {
-        Box::pin(async move { self.progress.checkpoint(&checkpoint).await.map_err(|error| error.0) })
+    fn checkpoint(&self, _: Checkpoint) -> BoxFuture<'_, Result<(), JournalError>> {
+        Box::pin(async move { self.progress.checkpoint().await.map_err(|error| error.0) })
     }
 }

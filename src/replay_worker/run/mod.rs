@@ -1,53 +1,48 @@
-//! A replay worker, from its plan to the outcome.
+//! A replay worker: makes the checks before the start, has its [`Run`](redrive_replay::run::Run) driven, and saves the
+//! outcome. The other modules are the reads that the run requests.
 
 mod conclusion;
-mod consumer_watch;
 mod consumers;
-mod evidence;
+mod facts;
+mod host;
 mod joint;
 mod journal;
 mod leased;
 mod remaining;
-mod resumed_wait;
 mod returns;
-mod round;
-mod round_reader;
-mod rounds;
 mod start;
+mod status;
 mod supervise;
+mod survey;
 mod task;
 
 use std::ops::ControlFlow;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::StreamExt;
 use futures::stream::BoxStream;
-use futures::{FutureExt, StreamExt};
-use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
-use redrive_replay::recovery::adaptive::ReplayRound;
-use redrive_replay::words::BrokerWords;
-use tokio::sync::watch;
-use tokio::time::Instant;
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::evidence::Evidence;
+use redrive_replay::run::{Part, PartEnd, PartPhase};
+use redrive_replay::settings::from_epoch_millis;
 use tokio_util::sync::CancellationToken;
 
-use self::conclusion::WorkerGroup;
-use self::evidence::EvidenceCheck;
+use self::host::RunWorkers;
 pub(crate) use self::joint::{JointPlan, JointRun, MAX_JOINT_PARTS};
 use self::journal::RunJournal;
-use self::round::controls_of;
 use self::supervise::ReplaySupervision;
-use self::task::{ReplayTask, StartedRun};
+use self::task::ReplayTask;
 use super::audit::AuditTrail;
 use super::clock;
 use super::plan::WorkerPlan;
-use super::report::outcome::{self, outcome};
+use super::report::outcome::outcome;
 use super::report::progress::Progress;
+use super::report::state::StatusPlan;
 use super::store::{Directive, ReplayStore, RequestedEnd, StoreError};
-use super::transfer::{RunReport, TransferSteering};
 use crate::brokers::interface::{BrokerError, Capabilities, ScanError};
-use crate::resources::conditions::{ReplayReason, shortened};
-use crate::resources::{ProgressOutcome, ProgressState, ReplayProgress};
+use crate::resources::ProgressOutcome;
+use crate::resources::conditions::ReplayReason;
 
 /// The interval between checks for unsaved progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -60,9 +55,6 @@ const RECONNECT_DELAY: Duration = Duration::from_secs(10);
 
 /// How long a worker that has to stop tries to write its outcome.
 const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(15);
-
-/// How long opening the queue may take before the progress explains the wait.
-const SILENT_OPENING: Duration = Duration::from_secs(3);
 
 /// How a worker ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,7 +119,7 @@ pub(crate) async fn end_without_run(
     stop: &CancellationToken,
 ) -> Result<WorkerEnd, WorkerError> {
     let outcome = store.saved_progress().outcome.unwrap_or_else(|| outcome(end.reason, &end.why));
-    finish(&Progress::new(store, 0, None), outcome, stop).await
+    finish(&Progress::new(store, StatusPlan::default(), None), outcome, stop).await
 }
 
 enum WorkResult {
@@ -140,8 +132,6 @@ struct Worker {
     task: ReplayTask,
     progress: Arc<Progress>,
     supervision: Arc<ReplaySupervision>,
-    /// Set once the run has started.
-    evidence: Option<Arc<EvidenceCheck>>,
     stop: CancellationToken,
 }
 
@@ -158,8 +148,9 @@ impl Worker {
     ) -> Self {
         let supervision = Arc::new(ReplaySupervision::new(&plan.run, first));
         let task = ReplayTask::new(plan, &store.saved_progress());
-        let progress = Arc::new(Progress::new(store, task.plan.total(), task.checklist.clone()));
-        Self { task, progress, supervision, evidence: None, stop }
+        let shown = StatusPlan { total: task.plan.total(), causes: task.plan.shown.causes.clone() };
+        let progress = Arc::new(Progress::new(store, shown, task.checklist.clone()));
+        Self { task, progress, supervision, stop }
     }
 
     /// Applies the directives and writes changed progress, until the future is dropped.
@@ -206,20 +197,27 @@ impl Worker {
     }
 
     async fn run(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
-        let started = match Box::pin(self.start(trail)).await? {
-            ControlFlow::Continue(started) => started,
-            ControlFlow::Break(result) => return Ok(result),
+        match Box::pin(self.start(&trail)).await? {
+            ControlFlow::Continue(part) => Box::pin(self.run_alone(part, trail)).await.1,
+            ControlFlow::Break(result) => Ok(result),
+        }
+    }
+
+    async fn run_alone(&self, part: Part, trail: AuditTrail) -> (Part, Result<WorkResult, ScanError>) {
+        let journal = RunJournal { trail, progress: &self.progress };
+        let workers = [self];
+        let mut driven = tokio::select! {
+            driven = RunWorkers(&workers).run(vec![part], &journal) => driven,
+            never = self.explain_slow_opening() => never,
         };
-        Ok(match Box::pin(self.drive(&started)).await? {
-            WorkResult::Ended(ended) => {
-                WorkResult::Ended(outcome::with_unreviewed_warning(ended, &self.task.plan))
-            }
-            result => result,
-        })
+        let part = driven.parts.remove(0);
+        let failure = driven.failure.filter(|_| matches!(part.end(), Some(PartEnd::HandedOver)));
+        let result = failure.map_or_else(|| Ok(self.conclude(&part)), Err);
+        (part, result)
     }
 
     /// Makes all checks that precede the first move.
-    async fn start(&mut self, trail: AuditTrail) -> Result<ControlFlow<WorkResult, StartedRun>, ScanError> {
+    async fn start(&mut self, trail: &AuditTrail) -> Result<ControlFlow<WorkResult, Part>, ScanError> {
         if self.supervision.ended.is_cancelled() {
             return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Cancelled).await));
         }
@@ -236,7 +234,7 @@ impl Worker {
         }
         let transfer = self.task.prepare_transfer().await?;
         self.progress.report_outages_of(transfer.clone());
-        let is_first = self.progress.checkpoint_so_far().is_none();
+        let is_first = self.progress.part().checkpoint.is_none();
         if is_first && let Some(why) = start::refuse_start(&self.task.plan, &*transfer) {
             tracing::warn!(why, "the replay does not start");
             return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &why))));
@@ -256,85 +254,28 @@ impl Worker {
         self.task.read_depths_before(is_first).await;
         if is_first {
             let depth = self.task.target_depth().await;
-            self.progress.update(|progress| progress.target_depth_before = depth.map(u64::cast_signed));
+            self.progress.update(|state| state.target_depth_before = depth.map(u64::cast_signed));
+        } else {
+            transfer.resume();
         }
-        let journal = Arc::new(RunJournal { trail, progress: self.progress.clone() });
-        let check = Arc::new(EvidenceCheck::start(self, transfer.clone(), !is_first).await);
-        self.evidence = Some(check.clone());
-        Ok(ControlFlow::Continue(StartedRun { transfer, check, journal }))
+        Ok(ControlFlow::Continue(self.to_part(self.task.begin_evidence(!is_first).await)))
     }
 
-    /// Moves all messages, or those of one round. A round that exceeds its time limit is interrupted.
-    async fn drive_engine(
-        &self,
-        started: &StartedRun,
-        round: Option<&ReplayRound>,
-    ) -> Result<RunEnd, BrokerError> {
-        let (sender, mut reports) = watch::channel(RunReport::default());
-        let mut requested = self.supervision.controls.subscribe();
-        let stop = self.stop.child_token();
-        let (applied, controls) = watch::channel(controls_of(round, requested.borrow_and_update().clone()));
-        let test_requests = self.supervision.test_requests.clone();
-        let run = match self.task.to_transfer_run(started, &self.progress, round, applied.borrow().clone()) {
-            Ok(run) => run,
-            Err(error) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(error.to_string()))),
-        };
-        let before = self.progress.update(|progress| progress.replayed).unsigned_abs();
-        let drive =
-            run.run(TransferSteering { controls, test_requests, stop: stop.clone(), reports: sender });
-        let follow = async {
-            let mut first_move = None;
-            let mut silence = pin!(tokio::time::sleep(SILENT_OPENING).fuse());
-            loop {
-                tokio::select! {
-                    Ok(()) = requested.changed() => {
-                        applied.send_replace(controls_of(round, requested.borrow_and_update().clone()));
-                        continue;
-                    }
-                    // With free reads, the plan has taken no lock, so it has reported no wait.
-                    () = &mut silence, if self.task.plan.broker.capabilities().has_free_reads => {
-                        self.progress.update(|progress| explain_slow_opening(progress, self.capabilities().words));
-                        continue;
-                    }
-                    changed = reports.changed() => if changed.is_err() { return },
-                }
-                let mut report = reports.borrow_and_update().clone();
-                if round.is_some_and(|round| round.is_test) && report.activity == Activity::Running {
-                    report.activity = Activity::Canary;
-                }
-                if let (Activity::Paused(why), Some(_)) = (&mut report.activity, report.next_test)
-                    && let Some(causes) = self.task.returns.causes().describe()
-                {
-                    *why = format!("{why}; {causes}");
-                }
-                self.progress.show(&report);
-                if report.counts.replayed > before {
-                    self.unverified_exits();
-                }
-                if let Some(round) = round.filter(|_| report.counts.replayed > before)
-                    && first_move.get_or_insert_with(Instant::now).elapsed() > round.time_limit
-                {
-                    stop.cancel();
-                }
-            }
-        };
-        tokio::join!(Box::pin(drive), follow).0
-    }
-
-    async fn drive(&self, started: &StartedRun) -> Result<WorkResult, ScanError> {
-        if let Some(result) = Box::pin(self.resume_final_wait()).await {
-            return Ok(result);
+    fn to_part(&self, evidence: Evidence) -> Part {
+        let mut state = self.progress.part();
+        // The status does not record whether whole groups have reached their end.
+        if state.activity.phase == PartPhase::AwaitingResults && self.task.plan.shown.moves_groups() {
+            state.activity.phase = PartPhase::Running;
         }
-        let end = match self.task.plan.run.is_adaptive {
-            true => Box::pin(self.drive_rounds(started)).await?,
-            false => self.drive_engine(started, None).await?,
-        };
-        let RunEnd::Finished(ended) = end else { return Ok(WorkResult::Interrupted) };
-        Ok(Box::pin(WorkerGroup(&[self]).conclude(ended)).await.remove(0))
+        let facts = self.task.to_part_facts(&self.supervision.controls.borrow().guard, &state);
+        Part::new(facts, evidence, state)
     }
 
-    async fn end_early(&self, ended: ReplayOutcome) -> WorkResult {
-        Box::pin(WorkerGroup(&[self]).end_early(ended)).await.remove(0)
+    /// Ends a replay that this worker has not run.
+    async fn end_early(&self, outcome: ReplayOutcome) -> WorkResult {
+        let driven =
+            Box::pin(RunWorkers(&[self]).end(vec![self.to_part(Evidence::default())], outcome)).await;
+        self.conclude(&driven.parts[0])
     }
 
     /// Waits, and returns whether the worker has to stop.
@@ -358,42 +299,11 @@ impl Worker {
         }
     }
 
+    /// The deadline counts from the first moved message, or else from the admission.
     fn is_past_deadline(&self) -> bool {
-        self.time_to_deadline().is_zero()
-    }
-
-    fn time_to_deadline(&self) -> Duration {
         let WorkerPlan { admitted, run, .. } = &self.task.plan;
-        let deadline = run.limits.deadline;
-        self.progress
-            .time_left(deadline)
-            .unwrap_or_else(|| deadline.saturating_sub(clock::elapsed_since(*admitted)))
-    }
-
-    /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended or awaits results.
-    fn pause(&self, why: &str) {
-        let is_suspended = self.supervision.controls.borrow().pause.is_some();
-        self.progress.update(|progress| {
-            if is_suspended || !progress.awaits_results() {
-                progress.state = Some(ProgressState::Paused);
-                progress.queue_released = is_suspended;
-            }
-            if progress.message.replace(shortened(why)) != progress.message {
-                tracing::warn!(why, "the replay waits");
-            }
-            progress.rate = None;
-            progress.eta = None;
-        });
-    }
-}
-
-/// A run has no state until it has opened its queue or has paused. Both replace the message.
-fn explain_slow_opening(progress: &mut ReplayProgress, words: BrokerWords) {
-    if progress.state.is_none() {
-        progress.message = Some(format!(
-            "waiting for the {}, which another replay may hold, also shortly after a kill",
-            words.queue
-        ));
+        let started = self.progress.part().checkpoint.and_then(|last| last.started).map(from_epoch_millis);
+        clock::elapsed_since(started.unwrap_or(*admitted)) >= run.limits.deadline
     }
 }
 
@@ -429,19 +339,4 @@ async fn finish(
         }
     }
     Ok(WorkerEnd::Finished)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{ProgressState, ReplayProgress, explain_slow_opening};
-
-    #[test]
-    fn slow_opening_is_explained_only_before_the_first_state() {
-        for state in [None, Some(ProgressState::Running), Some(ProgressState::Paused)] {
-            let mut progress = ReplayProgress { state, ..ReplayProgress::default() };
-            explain_slow_opening(&mut progress, Default::default());
-            assert_eq!(progress.state, state);
-            assert_eq!(progress.message.is_some(), state.is_none());
-        }
-    }
 }

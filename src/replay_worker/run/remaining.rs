@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use redrive_replay::message::Message;
+use redrive_replay::run::{self, RunEvent};
 use redrive_replay::settings::RunFence;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{RETRY_DELAY, Worker, WorkerGroup};
+use super::host::RunWorkers;
+use super::{RETRY_DELAY, Worker};
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, OpenOptions, ScanError};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::report::accounting::{FoundMessages, RemainingMessages, account};
 use crate::replay_worker::transfer::SharedChecklist;
-use crate::resources::{ProgressState, StayReason};
+use crate::resources::StayReason;
 
 /// How long the last reads wait for the broker or another reader, and how long they may delay a cancellation.
 const GRACE_PERIOD: Duration = Duration::from_secs(15);
@@ -37,56 +39,80 @@ impl<'a> ExactRun<'a> {
             worker,
             planned: worker.task.plan.shown.exact.as_ref()?.messages,
             checklist: worker.task.checklist.as_ref()?,
-            fence: worker.progress.checkpoint_so_far()?.fence,
+            fence: worker.progress.part().checkpoint?.fence,
         })
     }
 
-    fn account(&self, found: FoundMessages) {
-        let limit = self.worker.task.plan.total();
-        let has_routes = self.worker.task.plan.broker.capabilities().has_exchanges;
-        self.worker.progress.update(|progress| {
-            // The engine knows a record that its topic has rejected as unroutable.
-            if !has_routes {
-                progress.unmovable += std::mem::take(&mut progress.unroutable);
-            }
-            account(self.planned, limit, found, progress);
-        });
+    fn account(&self, found: FoundMessages) -> run::RemainingMessages {
+        let Worker { task, progress, .. } = self.worker;
+        // The engine knows a record that its topic has rejected as unroutable.
+        progress
+            .conclude(|conclusion| conclusion.has_no_routes = !task.plan.broker.capabilities().has_exchanges);
+        let mut status = progress.to_status();
+        account(self.planned, task.plan.total(), found, &mut status);
+        let count = |count: Option<i64>| count.unwrap_or_default().unsigned_abs();
+        let (disappeared, uncounted) = (count(status.disappeared), count(status.uncounted));
+        progress.conclude(|conclusion| conclusion.stayed = status.stayed_because);
+        run::RemainingMessages { disappeared, uncounted, lacks_consumers: false }
+    }
+
+    /// Needs no other read of a leased queue. The messages that the last pass has not seen get the reason `unseen`, because
+    /// any reader can hide them.
+    fn account_by_last_pass(&self, unseen: StayReason) -> run::RemainingMessages {
+        let above_limit = self.worker.task.plan.limit().map_or(0, |limit| (self.planned - limit).max(0));
+        let found = FoundMessages::in_last_pass(
+            &self.checklist.lock(),
+            &self.checklist.unmoved(),
+            above_limit,
+            unseen,
+        );
+        self.account(found)
     }
 }
 
-impl WorkerGroup<'_> {
-    /// Accounts for the messages of exact plans. Returns false if that needed a read, which has failed.
-    pub(super) async fn account_for_plans(self, stop: &CancellationToken) -> bool {
-        let words = self.capabilities().words;
+impl RunWorkers<'_> {
+    /// Accounts for the planned messages that have not moved. Several workers share one read.
+    pub(super) async fn count_remaining(self, is_early: bool) -> RunEvent {
+        let first = self.first();
+        let mut parts = Vec::from_iter(self.0.iter().map(|worker| worker.missing_by_engine()));
         let mut incomplete = Vec::new();
-        for run in self.0.iter().copied().filter_map(ExactRun::of) {
-            if run.worker.progress.update(|progress| progress.moved()) >= run.planned {
-                run.account(FoundMessages::default());
-                continue;
-            }
-            run.worker.progress.update(|progress| {
-                progress.state = Some(ProgressState::Running);
-                progress.queue_released = false;
-                progress.message = Some(format!(
-                    "counting the planned {messages} that are still in the {queue}",
-                    queue = words.queue,
-                    messages = words.messages
-                ));
-                progress.rate = None;
-                progress.eta = None;
-                progress.next_test = None;
-            });
-            incomplete.push(run);
-        }
-        match find_remaining(&incomplete, stop).await {
-            Ok(found) => incomplete.iter().zip(found).for_each(|(run, found)| run.account(found)),
-            Err(error) => {
-                tracing::warn!(%error, "the remaining messages can't be read");
-                incomplete.iter().for_each(|run| run.account(FoundMessages::default()));
-                return false;
+        let may_read = !is_early || first.supervision.permits_reads();
+        for (index, worker) in self.0.iter().enumerate() {
+            let part = worker.progress.part();
+            let moved =
+                part.checkpoint.as_ref().map_or(0, |last| last.counts.replayed + last.counts.quarantined);
+            match ExactRun::of(worker) {
+                // An earlier worker has accounted for them, and another replay may have the queue by now.
+                _ if !is_early && part.activity.phase == run::PartPhase::AwaitingResults => {}
+                Some(run) if worker.task.is_leased() => {
+                    parts[index] = run.account_by_last_pass(if is_early {
+                        StayReason::NotReached
+                    } else {
+                        StayReason::Unchecked
+                    })
+                }
+                Some(run) if moved.cast_signed() >= run.planned => {
+                    parts[index] = run.account(FoundMessages::default())
+                }
+                Some(run) if may_read => incomplete.push((index, run)),
+                None if is_early && may_read && !worker.task.is_leased() => {
+                    parts[index] = worker.count_missing_by_depth().await.unwrap_or(parts[index])
+                }
+                _ => {}
             }
         }
-        true
+        let (indexes, runs): (Vec<_>, Vec<_>) = incomplete.into_iter().unzip();
+        let found = first.until_grace_ends(async |stop| find_remaining(&runs, &stop).await).await;
+        let is_complete = found.is_ok();
+        let found = found.inspect_err(|error| tracing::warn!(%error, "the remaining messages can't be read"));
+        let mut found = found.into_iter().flatten();
+        for (index, run) in indexes.into_iter().zip(&runs) {
+            parts[index] = run.account(found.next().unwrap_or_default());
+        }
+        for (part, worker) in parts.iter_mut().zip(self.0).filter(|_| !is_early) {
+            part.lacks_consumers = worker.lacks_consumers().await;
+        }
+        RunEvent::RemainingCounted { is_complete, parts }
     }
 }
 
@@ -100,7 +126,7 @@ async fn find_remaining(
     let scan = async {
         let mut remaining = Vec::new();
         for run in runs {
-            let classifier = run.worker.task.classifier(queue.max_header_size())?;
+            let classifier = run.worker.task.classifier(Some(queue.max_header_size()))?;
             remaining.push(RemainingMessages::new(&run.checklist.lock(), classifier, run.fence));
         }
         let mut is_complete = true;
@@ -124,14 +150,23 @@ async fn find_remaining(
 }
 
 impl Worker {
-    /// Accounts for an exact plan without another read of its leased queue. The messages that the last pass has not
-    /// seen get the reason `unseen`, because any reader can hide them.
-    pub(super) fn account_by_last_pass(&self, unseen: StayReason) {
-        let Some(run) = ExactRun::of(self) else { return };
-        let above_limit = self.task.plan.limit().map_or(0, |limit| (run.planned - limit).max(0));
-        let found =
-            FoundMessages::in_last_pass(&run.checklist.lock(), &run.checklist.unmoved(), above_limit, unseen);
-        run.account(found);
+    fn missing_by_engine(&self) -> run::RemainingMessages {
+        let counts = self.progress.part().checkpoint.map(|last| last.counts).unwrap_or_default();
+        run::RemainingMessages {
+            disappeared: counts.disappeared,
+            uncounted: counts.uncounted,
+            lacks_consumers: false,
+        }
+    }
+
+    /// A replay that requires consumers has waited for them.
+    async fn lacks_consumers(&self) -> bool {
+        let WorkerPlan { broker, run, shown, .. } = &self.task.plan;
+        let guard = self.supervision.controls.borrow().guard.clone();
+        let may_lack = !guard.require_consumers && !guard.wait_for_returns.is_zero();
+        let Some(target) = run.target.only_queue(&shown.routes).filter(|_| may_lack) else { return false };
+        let counted = broker.may_have_consumers(&run.vhost, &target).await;
+        !counted.inspect_err(|error| tracing::warn!(%error, "the consumers can't be counted")).unwrap_or(true)
     }
 
     /// Runs reads with a token that ends them when the worker stops, or shortly after a cancellation.
@@ -177,21 +212,22 @@ impl Worker {
     }
 
     /// Without an exact plan, only the depth of the queue shows missing messages.
-    pub(super) async fn count_missing_by_depth(&self) {
-        let Some(mut checkpoint) =
-            self.progress.checkpoint_so_far().filter(|_| self.task.checklist.is_none())
-        else {
-            return;
-        };
+    async fn count_missing_by_depth(&self) -> Option<run::RemainingMessages> {
+        let mut checkpoint = self.progress.part().checkpoint?;
         let WorkerPlan { broker, run, .. } = &self.task.plan;
         let count = broker.count_remaining(&run.vhost, &run.from, checkpoint.expected_in_queue());
-        match timeout(GRACE_PERIOD, count).await {
-            Ok(Ok(ready)) => {
-                checkpoint.count_missing(ready);
-                self.progress.set_counts(&checkpoint.counts);
-            }
-            Ok(Err(error)) => tracing::warn!(%error, "the remaining messages can't be counted"),
-            Err(error) => tracing::warn!(%error, "the remaining messages can't be counted in time"),
-        }
+        let count = timeout(GRACE_PERIOD, count).await;
+        let count = count
+            .inspect_err(|error| tracing::warn!(%error, "the remaining messages can't be counted in time"));
+        let ready = count
+            .ok()?
+            .inspect_err(|error| tracing::warn!(%error, "the remaining messages can't be counted"));
+        checkpoint.count_missing(ready.ok()?);
+        let counts = checkpoint.counts;
+        Some(run::RemainingMessages {
+            disappeared: counts.disappeared,
+            uncounted: counts.uncounted,
+            lacks_consumers: false,
+        })
     }
 }

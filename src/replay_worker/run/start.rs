@@ -5,7 +5,6 @@ use redrive_replay::plan::preflight::PreflightSeverity;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
 
-use super::leased::refuse_leased_run;
 use crate::brokers::interface::Transfer;
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
@@ -29,6 +28,11 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
         .or_else(|| refuse_full_queue(plan, transfer))
         .or_else(dropping_exit)
         .or_else(|| refuse_leased_run(plan))
+}
+
+fn refuse_leased_run(plan: &WorkerPlan) -> Option<String> {
+    let why = "an adaptive pace would read and hide the whole queue in each round: use a fixed pace";
+    (plan.broker.capabilities().has_leased_reads && plan.run.is_adaptive).then(|| why.to_owned())
 }
 
 fn refuse_full_queue(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {

@@ -1,4 +1,4 @@
-//! Turns the directives of a store into the controls of the engine.
+//! Turns the directives of a store into the controls of the run.
 
 use std::sync::{Arc, OnceLock};
 
@@ -10,7 +10,7 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::replay_worker::store::{Directive, RequestedEnd};
-use crate::resources::ReplayOperation;
+use crate::resources::conditions::ReplayReason;
 
 /// The current controls of a worker.
 pub(super) struct ReplaySupervision {
@@ -19,7 +19,6 @@ pub(super) struct ReplaySupervision {
     /// Cancelled once the run is to end permanently.
     pub(super) ended: CancellationToken,
     requested_end: OnceLock<RequestedEnd>,
-    operation: ReplayOperation,
 }
 
 impl ReplaySupervision {
@@ -31,7 +30,6 @@ impl ReplaySupervision {
             test_requests: Default::default(),
             ended: Default::default(),
             requested_end: Default::default(),
-            operation: ReplayOperation::of(run),
         };
         supervision.apply(first.unwrap_or(Directive::Go(planned)));
         supervision
@@ -47,11 +45,7 @@ impl ReplaySupervision {
 
     fn apply(&self, directive: Directive) {
         match directive {
-            Directive::Go(mut next) => {
-                if self.operation != ReplayOperation::Replay {
-                    // No consumer gets these messages, so new dead letters must not trip the replay guard.
-                    next.guard.min_returns = u32::MAX;
-                }
+            Directive::Go(next) => {
                 if *self.controls.borrow() != next {
                     tracing::info!(?next, "the controls have changed");
                     self.controls.send_replace(next);
@@ -65,6 +59,11 @@ impl ReplaySupervision {
                 self.ended.cancel();
             }
         }
+    }
+
+    /// Every requested end except a cancellation withdraws the permission to read the queue.
+    pub(super) fn permits_reads(&self) -> bool {
+        self.requested_end.get().is_none_or(|end| end.reason == ReplayReason::Cancelled)
     }
 
     /// The request to end the run, if there is one.

@@ -12,6 +12,7 @@ use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties, size};
 use redrive_replay::plan::messages::PlanPosition;
+use redrive_replay::policy::PartFacts;
 use redrive_replay::results::returns::ReturnKey;
 use redrive_replay::selection::classifier::arrived_later;
 use redrive_replay::selection::message_groups::GroupKey;
@@ -20,7 +21,7 @@ use redrive_replay::view::BrokerView;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
-pub(super) use self::leased::LeasedClassification;
+use self::leased::LeasedClassification;
 use super::audited::AuditedFields;
 use super::part::TransferPart;
 use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
@@ -31,6 +32,8 @@ pub(super) struct MessageContent {
     /// The index of its part.
     pub(super) part: usize,
     pub(super) fingerprint: Option<Fingerprint>,
+    /// The index of its cause in the plan.
+    pub(super) cause: Option<u8>,
     /// Its position in an exact plan.
     pub(super) position: Option<PlanPosition>,
     /// The message to publish; `None` for a discard that keeps no original, and while the publish is in flight.
@@ -55,6 +58,8 @@ pub(super) struct ClassifiedMessage {
     pub(super) tag: Tag,
     pub(super) bytes: u64,
     pub(super) decision: MessageAction,
+    /// The index of its part, or 0 if no plan has it.
+    pub(super) part: usize,
     pub(super) content: Option<MessageContent>,
     /// On a leased queue, the number of the publish of which it is the return.
     pub(super) return_of: Option<u64>,
@@ -82,16 +87,29 @@ struct PartMatch {
 }
 
 pub(super) struct Classification {
-    pub(super) parts: Vec<TransferPart>,
+    parts: Vec<TransferPart>,
     /// The transfer whose sessions publish the messages of all parts.
-    pub(super) transfer: Arc<dyn Transfer>,
-    pub(super) audited: Option<AuditedFields>,
+    transfer: Arc<dyn Transfer>,
+    audited: Option<AuditedFields>,
     /// The driver sets it before it starts the first consumer.
-    pub(super) fence: Arc<OnceLock<RunFence>>,
-    pub(super) leased: Option<LeasedClassification>,
+    fence: Arc<OnceLock<RunFence>>,
+    leased: Option<LeasedClassification>,
 }
 
 impl Classification {
+    /// `facts` are those of the first part. `None` without parts.
+    pub(super) fn new(
+        parts: Vec<TransferPart>,
+        facts: &PartFacts,
+        audited: Option<AuditedFields>,
+        keeps_messages: bool,
+        fence: &Arc<OnceLock<RunFence>>,
+    ) -> Option<Self> {
+        let transfer = parts.first()?.tracking.transfer.clone();
+        let leased = facts.leased.map(|_| LeasedClassification::new(facts.planned.is_some(), keeps_messages));
+        Some(Self { parts, transfer, audited, fence: fence.clone(), leased })
+    }
+
     /// Classifies until one of its channels is closed. Each item comes with the number of its session.
     pub(super) async fn run(
         mut self,
@@ -177,12 +195,14 @@ impl Classification {
         found: Option<PartMatch>,
         fence: RunFence,
     ) -> ClassifiedMessage {
-        self.parts[found.as_ref().map_or(0, |found| found.part)].classifier.prepare(&mut message);
+        let part = found.as_ref().map_or(0, |found| found.part);
+        self.parts[part].classifier.prepare(&mut message);
         let size = size::header_frame(&message.properties).saturating_add(message.body.len());
         let classified = |decision, content| ClassifiedMessage {
             tag,
             bytes: size as u64,
             decision,
+            part,
             content,
             return_of: None,
             group: None,
@@ -194,15 +214,19 @@ impl Classification {
                 None,
             )
         };
-        let Some(PartMatch { fingerprint, part, position, is_above_limit }) = found else {
+        let Some(PartMatch { fingerprint, position, is_above_limit, .. }) = found else {
             return leave(self.reason_for_unplanned(&message, fence));
         };
         let original = Arc::new(match &self.audited {
             Some(fields) => fields.extract(&message),
             None => without_body(&message),
         });
+        let TransferPart { causes, tracking, .. } = &mut self.parts[part];
+        let cause =
+            causes.as_mut().map(|causes| causes.index_of(&message, tracking.returns.criteria.context()));
         let content = MessageContent {
             part,
+            cause,
             fingerprint: Some(fingerprint),
             position,
             original,

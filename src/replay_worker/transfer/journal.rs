@@ -1,14 +1,13 @@
-//! What a run reports to its worker: audit records, checkpoints and progress.
+//! What a run reports to its worker: audit records and checkpoints.
 
 use std::error::Error;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use redrive_replay::edit::EditRecord;
-use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts};
+use redrive_replay::engine::outcome::Checkpoint;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::settings::RunFence;
 
 /// One moved message as the audit trail keeps it: never the body.
 #[derive(Clone, Debug, PartialEq)]
@@ -43,24 +42,3 @@ pub(crate) trait TransferJournal: Send + Sync {
 
 /// The run shows it as the reason of its pause, and tries again.
 pub(crate) type JournalError = Box<dyn Error + Send + Sync>;
-
-/// The current state of a run.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct RunReport {
-    /// Whether messages move, or why they don't.
-    pub activity: Activity,
-    /// Whether the run is paused without the lock on its queue.
-    pub has_released_queue: bool,
-    /// The end marker, once it is set.
-    pub fence: Option<RunFence>,
-    /// The message counts.
-    pub counts: Counts,
-    /// The current rate, in messages per second.
-    pub rate: f64,
-    /// Whether the worker has not opened the queue yet.
-    pub is_connecting: bool,
-    /// When the next test begins, if the replay guard has paused the run.
-    pub next_test: Option<jiff::Timestamp>,
-    /// The moved messages that the replay guard has found among the dead letters.
-    pub returned: u64,
-}

@@ -11,11 +11,11 @@ use crate::brokers::interface::{BrokerError, ScanError, SessionOutput, Transfer,
 
 const FIRST_DELAY: Duration = Duration::from_millis(500);
 const MAX_DELAY: Duration = Duration::from_secs(5);
-/// How long a round waits for the round of another replay of the same queue.
-const ROUND_LOCK_WAIT: Duration = Duration::from_secs(30);
-/// How long a round waits for missing messages. The other replay may have moved them, and they are then missing in
-/// every round.
-const ROUND_REQUEUE_WAIT: Duration = Duration::from_secs(1);
+/// How long a run that takes turns waits for the pass of another replay of the same queue.
+const TURN_LOCK_WAIT: Duration = Duration::from_secs(30);
+/// How long it waits for missing messages. The other replay may have moved them, and they are then missing in
+/// every pass.
+const TURN_REQUEUE_WAIT: Duration = Duration::from_secs(1);
 
 /// How long the broker may take to requeue the messages of a lost session.
 const REQUEUE_WAIT: Duration = Duration::from_secs(10);
@@ -44,9 +44,10 @@ pub(super) enum OpeningResult {
 }
 
 pub(super) struct SessionOpening {
-    transfer: Arc<dyn Transfer>,
+    /// `None` for a run that opens no pass.
+    transfer: Option<Arc<dyn Transfer>>,
     output: SessionOutput,
-    is_round: bool,
+    takes_turns: bool,
     attempt: Option<BoxFuture<'static, Result<OpenedQueue, ScanError>>>,
     /// The ready messages that the attempt waits for.
     expected: u64,
@@ -61,16 +62,16 @@ pub(super) struct SessionOpening {
 impl SessionOpening {
     /// `resumes` is true if an earlier worker has begun the run.
     pub(super) fn new(
-        transfer: Arc<dyn Transfer>,
+        transfer: Option<Arc<dyn Transfer>>,
         output: SessionOutput,
-        is_round: bool,
+        takes_turns: bool,
         resumes: bool,
     ) -> Self {
         let released = std::future::ready(()).boxed().shared();
         Self {
             transfer,
             output,
-            is_round,
+            takes_turns,
             attempt: None,
             expected: 0,
             delay: Duration::ZERO,
@@ -87,10 +88,11 @@ impl SessionOpening {
     }
 
     fn start_attempt(&mut self, session: Option<OpenSession>) {
+        let Some(transfer) = self.transfer.clone() else { return };
         let attempt = OpeningAttempt {
-            transfer: self.transfer.clone(),
+            transfer,
             output: self.output.next(),
-            is_round: self.is_round,
+            takes_turns: self.takes_turns,
             expected: self.expected,
         };
         let released = self.released.clone();
@@ -145,14 +147,14 @@ impl SessionOpening {
         self.released = task.map(drop).boxed().shared();
     }
 
-    pub(super) fn released(&self) -> impl Future<Output = ()> + use<> {
+    pub(super) fn released(&self) -> Shared<BoxFuture<'static, ()>> {
         self.released.clone()
     }
 
-    /// Cancels the current attempt, and waits until all closed sessions have ended.
-    pub(super) async fn finish(&mut self) {
+    /// Cancels the current attempt. The future completes when all closed sessions have ended.
+    pub(super) fn finish(&mut self) -> Shared<BoxFuture<'static, ()>> {
         self.attempt = None;
-        self.released.clone().await;
+        self.released()
     }
 }
 
@@ -170,19 +172,20 @@ pub(super) async fn lock_again(session: &dyn TransferSession) -> Result<(), Scan
 struct OpeningAttempt {
     transfer: Arc<dyn Transfer>,
     output: SessionOutput,
-    is_round: bool,
+    takes_turns: bool,
     expected: u64,
 }
 
 impl OpeningAttempt {
     async fn open(self, session: Option<OpenSession>) -> Result<OpenedQueue, ScanError> {
         let number = self.output.number;
+        let follows_loss = session.is_none() && number > 1;
         let session = match session {
             Some(session) => session,
             None => OpenSession { number, link: self.transfer.connect(self.output).await? },
         };
-        let lock_wait = if self.is_round { ROUND_LOCK_WAIT } else { Duration::ZERO };
-        let requeue_wait = if self.is_round && number == 1 { ROUND_REQUEUE_WAIT } else { REQUEUE_WAIT };
+        let lock_wait = if self.takes_turns { TURN_LOCK_WAIT } else { Duration::ZERO };
+        let requeue_wait = if self.takes_turns && !follows_loss { TURN_REQUEUE_WAIT } else { REQUEUE_WAIT };
         let count = async {
             session.link.lock(lock_wait).await?;
             Ok(session.link.count_ready(self.expected, requeue_wait).await?)

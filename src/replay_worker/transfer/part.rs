@@ -1,28 +1,36 @@
 //! The messages of one plan within a transfer.
 
+use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use redrive_replay::cause::Cause;
+use redrive_replay::dead_letter::failure::FailureContext;
+use redrive_replay::message::Message;
 use redrive_replay::selection::classifier::MessageClassifier;
 
 use super::checklist::SharedChecklist;
 use super::returns::ReturnTracker;
 use crate::brokers::interface::Transfer;
 
+/// The maximum number of causes whose index is remembered.
+const MAX_KNOWN_CAUSES: usize = 1_000;
+
 pub(crate) struct TransferPart {
     pub(super) classifier: Box<dyn MessageClassifier>,
-    pub(in crate::replay_worker) tracking: Arc<PartTracking>,
+    /// Set if the result is to be reported by cause.
+    pub(super) causes: Option<PlannedCauses>,
+    pub(super) tracking: Arc<PartTracking>,
 }
 
-/// What the classification, the driver and the worker share of a part.
-pub(in crate::replay_worker) struct PartTracking {
-    pub(in crate::replay_worker) transfer: Arc<dyn Transfer>,
+/// What the classification and the driver share of a part.
+pub(super) struct PartTracking {
+    pub(super) transfer: Arc<dyn Transfer>,
     /// Remembers the moved messages, for the replay guard and for a count after the run.
     pub(super) returns: ReturnTracker,
     /// The messages of an exact plan. The classifier gets no others.
     pub(super) checklist: Option<SharedChecklist>,
-    publishes: AtomicU64,
-    was_refused: AtomicBool,
+    /// The queues for dead letters that a check counts, in addition to the replayed one.
+    pub(super) other_queues: Vec<String>,
 }
 
 impl TransferPart {
@@ -31,39 +39,36 @@ impl TransferPart {
         classifier: Box<dyn MessageClassifier>,
         returns: ReturnTracker,
         checklist: Option<SharedChecklist>,
+        other_queues: Vec<String>,
     ) -> Self {
-        let tracking = PartTracking {
-            transfer,
-            returns,
-            checklist,
-            publishes: AtomicU64::new(0),
-            was_refused: AtomicBool::new(false),
-        };
-        Self { classifier, tracking: Arc::new(tracking) }
+        let tracking = Arc::new(PartTracking { transfer, returns, checklist, other_queues });
+        Self { classifier, causes: None, tracking }
+    }
+
+    pub(crate) fn with_causes(self, causes: Option<PlannedCauses>) -> Self {
+        Self { causes, ..self }
     }
 }
 
-impl PartTracking {
-    pub(super) fn on_publish(&self) {
-        self.publishes.fetch_add(1, Ordering::Relaxed);
-    }
+/// Finds the index of a message's cause in its plan. All causes that the plan does not list share the next index.
+pub(crate) enum PlannedCauses {
+    /// All messages have the first cause, so that none needs to be read.
+    Single,
+    Several {
+        ids: Vec<String>,
+        known: HashMap<Cause, u8>,
+    },
+}
 
-    pub(super) fn on_refused(&self) {
-        self.was_refused.store(true, Ordering::Relaxed);
-    }
-
-    /// Whether the broker has refused one of its messages, or routed it to no queue.
-    pub(in crate::replay_worker) fn was_refused(&self) -> bool {
-        self.was_refused.load(Ordering::Relaxed)
-    }
-
-    /// Its moved messages whose originals may still be in the queue, at most.
-    pub(in crate::replay_worker) fn possible_leftovers(&self) -> u64 {
-        self.returns.possible_leftovers().min(self.publishes())
-    }
-
-    /// The publishes of this transfer, including unconfirmed and repeated ones.
-    pub(in crate::replay_worker) fn publishes(&self) -> u64 {
-        self.publishes.load(Ordering::Relaxed)
+impl PlannedCauses {
+    pub(super) fn index_of(&mut self, message: &Message, context: FailureContext<'_>) -> u8 {
+        let Self::Several { ids, known } = self else { return 0 };
+        if known.len() >= MAX_KNOWN_CAUSES {
+            known.clear();
+        }
+        *known.entry(Cause::read(message, context)).or_insert_with_key(|cause| {
+            let id = cause.id();
+            u8::try_from(ids.iter().position(|listed| *listed == id).unwrap_or(ids.len())).unwrap_or(u8::MAX)
+        })
     }
 }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
-use redrive_replay::engine::outcome::Counts;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
 use redrive_replay::message::Message;
 use redrive_replay::results::returns::{
     EarlierMessages, MovedKeys, ReturnCauses, ReturnCounter, ReturnCriteria, ReturnObservation,
 };
+use redrive_replay::run::ReturnQuery;
 use redrive_replay::selection::log_scope::LogScope;
 use redrive_replay::settings::RunFence;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
@@ -35,8 +35,8 @@ pub(crate) struct ReturnTracker {
     moved: Arc<Mutex<MovedKeys>>,
     /// The moved messages whose originals may still be in the replayed queue.
     possible_leftovers: Arc<AtomicU64>,
-    /// The causes and the leftovers that the last read of each queue has found.
-    found: Arc<Mutex<BTreeMap<String, (ReturnCauses, u64)>>>,
+    /// What the last read of each queue has found.
+    found: Arc<Mutex<BTreeMap<String, ReturnObservation>>>,
     words: BrokerWords,
 }
 
@@ -69,8 +69,8 @@ impl ReturnTracker {
         self.moved.lock()
     }
 
-    pub(super) fn add_possible_leftovers(&self, count: u64) {
-        self.possible_leftovers.fetch_add(count, Ordering::Relaxed);
+    pub(super) fn raise_possible_leftovers(&self, count: u64) {
+        self.possible_leftovers.fetch_max(count, Ordering::Relaxed);
     }
 
     /// Those that the engine has counted as possible duplicates.
@@ -124,30 +124,27 @@ impl ReturnTracker {
         earlier: EarlierMessages,
         stop: &CancellationToken,
     ) -> Result<ReturnObservation, ScanError> {
-        let observed = self.observe_all(queue, vec![self.counter(fence, earlier)], stop).await?.remove(0);
-        self.record(queue.name(), &observed);
+        Ok(Self::observe_all(queue, &[(self, fence, earlier)], stop).await?.remove(0))
+    }
+
+    /// As [`Self::observe`], with one read for several parts that have the same scan limit.
+    pub(crate) async fn observe_all(
+        queue: &dyn DeadLetterQueue,
+        searches: &[(&Self, RunFence, EarlierMessages)],
+        stop: &CancellationToken,
+    ) -> Result<Vec<ReturnObservation>, ScanError> {
+        let Some((first, ..)) = searches.first() else { return Ok(Vec::new()) };
+        let counters = Vec::from_iter(
+            searches.iter().map(|(tracker, fence, earlier)| tracker.counter(*fence, *earlier)),
+        );
+        let observed = first.read(queue, counters, stop).await?;
+        for ((tracker, ..), observed) in searches.iter().zip(&observed) {
+            tracker.found.lock().insert(queue.name().to_owned(), observed.clone());
+        }
         Ok(observed)
     }
 
-    pub(crate) fn record(&self, queue: &str, observed: &ReturnObservation) {
-        self.found.lock().insert(queue.to_owned(), (observed.causes.clone(), observed.leftovers));
-    }
-
-    pub(crate) fn found_leftovers(&self) -> u64 {
-        self.found.lock().values().map(|(_, leftovers)| leftovers).sum()
-    }
-
-    /// Why the returns that the last reads have found have failed.
-    pub(crate) fn causes(&self) -> ReturnCauses {
-        let mut all = ReturnCauses::default();
-        for (causes, _) in self.found.lock().values() {
-            all.merge(causes.clone());
-        }
-        all
-    }
-
-    /// As [`Self::observe`], with one read for the counters of several runs that have this scan limit.
-    pub(crate) async fn observe_all(
+    async fn read(
         &self,
         queue: &dyn DeadLetterQueue,
         counters: Vec<ReturnCounter>,
@@ -167,6 +164,26 @@ impl ReturnTracker {
         let scan = queue.scan(self.scan_limit, stop, counters).await?;
         let gap = self.gap(queue, &scan.coverage);
         Ok(scan.visitor.iter().map(|counter| counter.observation(gap.clone())).collect())
+    }
+
+    pub(crate) fn found_leftovers(&self) -> u64 {
+        self.found.lock().values().map(|found| found.leftovers).sum()
+    }
+
+    /// Why the returns that the last reads have found have failed.
+    pub(crate) fn causes(&self) -> ReturnCauses {
+        let mut all = ReturnCauses::default();
+        self.found.lock().values().for_each(|found| all.merge(found.causes.clone()));
+        all
+    }
+
+    /// As [`Self::causes`], by the index of their earlier cause in the plan, as far as that is known.
+    pub(crate) fn causes_by_origin(&self) -> BTreeMap<u8, ReturnCauses> {
+        let mut all = BTreeMap::<u8, ReturnCauses>::new();
+        for (origin, causes) in self.found.lock().values().flat_map(|found| &found.by_origin) {
+            all.entry(*origin).or_default().merge(causes.clone());
+        }
+        all
     }
 
     pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
@@ -189,11 +206,6 @@ impl MessageVisitor for Vec<ReturnCounter> {
 }
 
 /// The messages that a run has left in the replayed queue.
-pub(crate) fn left_in_queue(fence: RunFence, counts: &Counts) -> EarlierMessages {
-    let removed = counts.replayed + counts.quarantined + counts.disappeared + counts.uncounted;
-    EarlierMessages {
-        count: fence.count.saturating_sub(removed),
-        were_read: true,
-        may_include_returns: false,
-    }
+pub(crate) fn left_in_queue(query: &ReturnQuery) -> EarlierMessages {
+    EarlierMessages { count: query.left_in_queue, were_read: true, may_include_returns: false }
 }

@@ -10,7 +10,7 @@ use crate::resources::conditions::{ReplayReason, now};
 impl ReplayProgress {
     /// Whether the replay has made its last move, and only waits for the consumers' results.
     pub(crate) fn awaits_results(&self) -> bool {
-        self.queue_released && self.state == Some(ProgressState::Running)
+        self.queue_released && !self.has_more_to_move && self.state == Some(ProgressState::Running)
     }
 
     /// The possible duplicates if the replay ends now. A killed worker's unsettled messages join

@@ -25,7 +25,7 @@ pub(crate) const MAX_PLAN_ITEMS: usize = 64;
 pub(crate) const MAX_PLAN_VALUE: usize = 255;
 
 /// The longest summary of a cause, in bytes.
-const MAX_SUMMARY: usize = 128;
+pub(crate) const MAX_SUMMARY: usize = 128;
 /// The longest text of a finding, in bytes.
 pub(crate) const MAX_FINDING: usize = 1_024;
 

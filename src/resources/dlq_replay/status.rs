@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, ReplayOperation, Time, is_false, schema};
+use super::cause_result::CauseResult;
 use super::stayed::StayedMessages;
 
 /// The status of a replay, written by the operator and the replay worker.
@@ -351,7 +352,7 @@ pub(crate) struct ReplayProgress {
     /// Running, Paused or Canary. After the end, the last of these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<ProgressState>,
-    /// Why it is paused.
+    /// What it waits for, or why it is paused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub message: Option<String>,
@@ -359,6 +360,10 @@ pub(crate) struct ReplayProgress {
     /// with the state Running after its last move.
     #[serde(default, skip_serializing_if = "is_false")]
     pub queue_released: bool,
+    /// Set with the state Running and a released queue, if the replay only waits for its consumers before it moves
+    /// further messages.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub has_more_to_move: bool,
     /// When the next test messages move, if the replay guard has paused the replay. `redrive resume` sends
     /// them immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -422,6 +427,11 @@ pub(crate) struct ReplayProgress {
     /// Moved messages whose result is not known, because they may still fail. An upper bound.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<i64>,
+    /// The moved messages by their cause in the plan, and at the end their results. Absent if the replay does not wait
+    /// for results.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 21), extend("x-kubernetes-list-type" = "atomic"))]
+    pub causes: Vec<CauseResult>,
     /// The rate at which an adaptive replay has made messages fail, in messages per second. It stays at half of that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub harmful_rate: Option<i32>,

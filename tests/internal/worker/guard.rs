@@ -12,6 +12,7 @@ use super::with_dead_letters;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE};
 use crate::replay_worker::store::Directive;
+use crate::resources::ProgressState;
 use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(start_paused = true)]
@@ -153,11 +154,11 @@ async fn sample_that_fails_between_two_workers_is_no_success() {
     let _idle = fixture.broker.add_idle_consumer(WORK_QUEUE);
     let replay = TestReplay::plan(&fixture, json!({"guard": null})).await;
     let stop = CancellationToken::new();
-    let stop_when_paused = async {
-        replay.wait_for_pause().await;
+    let stop_while_it_waits = async {
+        replay.wait_for(|progress| progress.queue_released).await;
         stop.cancel();
     };
-    tokio::join!(replay.work_until(&stop), stop_when_paused);
+    tokio::join!(replay.work_until(&stop), stop_while_it_waits);
     let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
     sleep(Duration::from_secs(5)).await;
 
@@ -166,21 +167,20 @@ async fn sample_that_fails_between_two_workers_is_no_success() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn replay_without_results_releases_its_queue_and_moves_the_rest_before_its_deadline() {
+async fn replay_releases_its_queue_while_it_waits_for_a_consumer_that_hangs() {
     let fixture = with_dead_letters(300).await;
     let _idle = fixture.broker.add_idle_consumer(WORK_QUEUE);
     let replay = TestReplay::plan(&fixture, json!({"pace": null, "guard": null})).await;
 
     let read_meanwhile = async {
-        let paused = replay.wait_for(|progress| progress.queue_released).await;
-        assert!(paused.message.unwrap().starts_with("the results of the moved messages"));
+        let waiting = replay.wait_for(|progress| progress.queue_released).await;
+        assert_eq!(waiting.state, Some(ProgressState::Running));
+        assert!(waiting.message.unwrap().starts_with("waiting for the results of the moved messages"));
         sleep(Duration::from_mins(50)).await;
         assert_eq!(TestReplay::plan(&fixture, json!({})).await.plan.shown.matching, 250);
     };
     let outcome = replay.finish_while(read_meanwhile).await;
 
-    assert_eq!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
-    assert!(outcome.message.contains("250 moved without waiting for results"), "{}", outcome.message);
-    assert_eq!(replay.progress().unfinished, Some(300));
-    assert_eq!(fixture.count_ready(WORK_QUEUE).await, 300);
+    assert_eq!(outcome.result, ReplayReason::DeadlineExceeded, "{}", outcome.message);
+    assert_eq!(fixture.count_ready(WORK_QUEUE).await, 50);
 }

@@ -128,7 +128,7 @@ async fn limit_applies_to_the_sum_and_the_rest_is_counted_in_shared_reads() {
     shared.assert_accounted(&parts);
     assert_eq!(numbers_of(&shared.broker.messages(DLQ)), Vec::from_iter(50..MESSAGES));
     assert_eq!(parts.values().filter_map(|part| part.summary.stayed).sum::<i64>(), i64::from(MESSAGES) - 50);
-    assert_eq!(shared.reads(), 4);
+    assert_eq!(shared.reads(), 3);
 }
 
 #[tokio::test(start_paused = true)]
@@ -154,6 +154,18 @@ async fn consumer_that_fails_everything_stops_only_its_own_part() {
     assert!((25..=28).contains(&summary.replayed), "{summary:?}");
     assert_eq!(summary.returned, Some(summary.replayed));
     assert!(shared.reads() <= 5, "{}", shared.reads());
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_healthy_work_queue_does_not_wait_for_the_tests_of_the_others() {
+    const HEALTHY: u32 = WORK_QUEUES - 1;
+    let shared = SharedQueue::new(|number| number % WORK_QUEUES != HEALTHY);
+    let replay = shared.plan(json!({})).await;
+
+    let before_first_test = tokio::time::timeout(Duration::from_mins(2), replay.run()).await;
+
+    assert!(before_first_test.is_err(), "the broken work queues have not paused");
+    assert_eq!(shared.received_by(HEALTHY), orders_of(HEALTHY));
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use crate::engine::outcome::{Checkpoint, RunEnd};
+use super::options::DrainedRead;
+use super::outcome::Checkpoint;
+use crate::message::fingerprint::Fingerprint;
+use crate::selection::message_groups::GroupKey;
 use crate::settings::{KeptReason, Limits, ReplayControls, RunFence};
 
 /// Identifies a message from its delivery until it is acknowledged or requeued.
@@ -39,6 +42,35 @@ pub enum MessageAction {
     },
 }
 
+/// What the run counts a selected message as.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MessageLabel {
+    /// The index of its part in the run.
+    pub part: u8,
+    /// The index of its cause in the part's plan. `None` if the plan does not list it, or the run does not ask.
+    pub cause: Option<u8>,
+}
+
+/// A message that was read and classified.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeliveredMessage {
+    pub tag: Tag,
+    /// Its approximate size.
+    pub bytes: u64,
+    pub action: MessageAction,
+    pub label: MessageLabel,
+    /// Set if it is selected.
+    pub fingerprint: Option<Fingerprint>,
+    /// Set if it is to move as a part of its whole group.
+    pub group: Option<GroupKey>,
+}
+
+impl DeliveredMessage {
+    pub fn new(tag: Tag, bytes: u64, action: MessageAction) -> Self {
+        Self { tag, bytes, action, label: MessageLabel::default(), fingerprint: None, group: None }
+    }
+}
+
 /// The initial state of the engine.
 #[derive(Clone, Debug)]
 pub struct Setup {
@@ -62,15 +94,9 @@ pub enum EngineEvent {
     },
     /// An attempt to open the queue has failed for this reason.
     OpenFailed(String),
-    /// A message was read and classified.
-    Read {
-        /// The message.
-        tag: Tag,
-        /// Its approximate size.
-        bytes: u64,
-        /// What to do with it.
-        decision: MessageAction,
-    },
+    Read(DeliveredMessage),
+    /// A leased queue delivers no more messages.
+    Drained(DrainedRead),
     /// The consumer is cancelled, and all its deliveries were reported.
     Cancelled,
     /// The broker has confirmed the publish.
@@ -79,42 +105,37 @@ pub enum EngineEvent {
     Unroutable(Tag),
     /// The broker has refused the publish with a nack.
     Refused(Tag),
+    /// The publish was never sent, because the run or its session ends.
+    Withdrawn(Tag),
+    /// A publish is repeated, although it may have arrived.
+    PossibleDuplicate,
     /// The audit records are written.
     Recorded(CommandNumber),
     /// The audit records are not written, for this reason.
     RecordFailed(CommandNumber, String),
     /// The broker has processed every acknowledgement and requeue before this flush.
     Flushed(CommandNumber),
+    /// The messages of the pending flush are still in the queue. [`EngineEvent::Failed`] must follow.
+    FlushRefused,
+    /// The number of flushed acknowledgements that the queue may not have applied yet.
+    UnprovenAcks(u64),
     /// The checkpoint is saved.
     Checkpointed(CommandNumber),
     /// The checkpoint is not saved, for this reason.
     CheckpointFailed(CommandNumber, String),
-    /// The answer to [`EngineCommand::CheckQueues`].
-    QueuesChecked {
-        /// The command.
-        number: CommandNumber,
-        /// Ready messages in the replayed queue.
-        ready: u64,
-        /// The target, if it is one known queue.
-        target: Option<TargetQueueState>,
-    },
-    /// The answer to [`EngineCommand::CountReturns`].
-    ReturnsCounted(CommandNumber, ReturnCount),
     /// The broker has blocked the publishing connection.
     Blocked,
     /// The broker accepts publishes again.
     Unblocked,
+    /// The session is still trying to publish, so that no confirm is overdue.
+    StillWaiting,
+    /// The broker has applied this timeout, which was not visible at the start.
+    ConsumerTimeout(Duration),
     /// A connection, a channel or the consumer has ended. The driver has closed the rest, so that the broker has
     /// requeued all unacknowledged messages.
     Lost,
     /// As [`EngineEvent::Lost`], for a reason that another connection can't remove.
     Failed(String),
-    /// Pace, guard or pause have changed.
-    ControlsChanged(ReplayControls),
-    /// The worker must settle its messages and stop. Another worker continues the run.
-    Stop,
-    /// Time has passed.
-    Tick,
 }
 
 /// How many messages of the run have failed again and are in the replayed queue.
@@ -190,22 +211,8 @@ pub enum EngineCommand {
     Checkpoint(CommandNumber, Checkpoint),
     /// Count the ready messages of the replayed queue and of the target.
     CheckQueues(CommandNumber),
-    /// Scan the replayed queue for messages of this run that have failed again.
-    CountReturns {
-        /// The number of the answer.
-        number: CommandNumber,
-        /// Only messages that have moved from this time on count.
-        since: Duration,
-    },
     /// Release the lock, so that others can read the queue. The connections stay open.
     Unlock,
     /// Close both connections immediately.
     Close,
-    /// The worker's part is over, and no message is unacknowledged.
-    End(RunEnd),
-}
-
-/// Milliseconds of a time that counts from 1970.
-pub(super) fn millis(moment: Duration) -> u64 {
-    u64::try_from(moment.as_millis()).unwrap_or(u64::MAX)
 }

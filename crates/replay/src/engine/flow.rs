@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::event::{CommandNumber, EngineCommand, Tag};
+use super::event::{CommandNumber, EngineCommand, MessageLabel, Tag};
 use super::kept_originals::{KeptOriginal, KeptOriginals};
-use super::ledger::{AcknowledgedMessages, MAX_SINGLE_ACKS, MessageState};
+use super::ledger::{AcknowledgedMessages, LedgerSlot, MAX_SINGLE_ACKS, MessageState};
+use super::notice::PassNotice;
 use super::options::EngineOptions;
 use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
@@ -80,14 +81,16 @@ impl Flow {
         tag: Tag,
         pass: &mut Pass,
         progress: &mut RunProgress,
+        outbox: &mut Outbox,
         now: Duration,
     ) {
-        if !end_flight(tag, MessageState::Confirmed, pass) {
-            return;
-        }
+        let Some(slot) = end_flight(tag, MessageState::Confirmed, pass) else { return };
         self.publish_backoff.reset();
-        let is_in_target = pass.ledger.slot(tag).is_some_and(|slot| !slot.over_limit);
-        progress.confirmed += u64::from(is_in_target);
+        let is_in_target = !slot.over_limit;
+        if is_in_target {
+            progress.confirmed += 1;
+            outbox.notify(PassNotice::Confirmed(slot.label));
+        }
         if is_in_target
             && self.kept.expiry.is_some()
             && let Some((published, _)) = self.in_flight.iter().find(|(_, sent)| *sent == tag)
@@ -108,31 +111,30 @@ impl Flow {
     }
 
     pub(super) fn on_unroutable(&mut self, tag: Tag, pass: &mut Pass, outbox: &mut Outbox) {
-        if end_flight(tag, MessageState::Waiting, pass) {
+        if let Some(slot) = end_flight(tag, MessageState::Waiting, pass) {
+            outbox.notify(PassNotice::Unroutable(slot.label));
             self.unsettled -= 1;
             pass.counts.unroutable += 1;
             pass.hold(tag, outbox);
         }
     }
 
-    /// Puts a refused message in front of the waiting ones. Returns false for an outdated answer.
+    /// Puts a refused message in front of the waiting ones. Returns `None` for an outdated answer.
     pub(super) fn on_refused(
         &mut self,
         tag: Tag,
         pass: &mut Pass,
         options: &EngineOptions,
         now: Duration,
-    ) -> bool {
-        if !end_flight(tag, MessageState::Waiting, pass) {
-            return false;
-        }
+    ) -> Option<MessageLabel> {
+        let slot = end_flight(tag, MessageState::Waiting, pass)?;
         self.unsettled -= 1;
         self.in_flight.retain(|(_, in_flight)| *in_flight != tag);
         self.waiting.push_front(tag);
         if self.publish_backoff.at <= now {
             self.publish_backoff.fail(options.describe_refusal(), now);
         }
-        true
+        Some(slot.label)
     }
 
     pub(super) fn on_unblocked(&mut self, now: Duration) {
@@ -237,9 +239,10 @@ impl Flow {
     }
 }
 
-/// Sets the state of a message that is in flight in this pass. Returns false for any other message.
-fn end_flight(tag: Tag, state: MessageState, pass: &mut Pass) -> bool {
+/// Sets the state of a message that is in flight in this pass. Returns `None` for any other message.
+fn end_flight(tag: Tag, state: MessageState, pass: &mut Pass) -> Option<LedgerSlot> {
     let is_current = tag.pass == pass.number;
-    let slot = pass.ledger.slot(tag).filter(|slot| is_current && slot.state == MessageState::InFlight);
-    slot.map(|slot| slot.state = state).is_some()
+    let slot = pass.ledger.slot(tag).filter(|slot| is_current && slot.state == MessageState::InFlight)?;
+    slot.state = state;
+    Some(*slot)
 }

@@ -8,10 +8,6 @@ use std::time::Duration;
 use super::event::Tag;
 use crate::exits::TargetExpiry;
 
-/// Counts don't show which of several copies a consumer still holds. After this time the run therefore lets consumers
-/// finish all of them, which bounds the originals that can stay although their copies were handled.
-const MAX_BATCH_TIME: Duration = Duration::from_secs(20);
-
 /// How much later than usual a busy broker may count an acknowledgement.
 const ACK_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
@@ -34,11 +30,20 @@ pub(super) struct KeptOriginal {
     published: Duration,
     confirmed: Duration,
     state: CopyState,
+    /// Whether consumers have requeued any message since then. If they requeue it after its TTL, it leaves no sign.
+    has_seen_requeues: bool,
 }
 
 impl KeptOriginal {
     pub(super) fn new(tag: Tag, number: u64, published: Duration, confirmed: Duration) -> Self {
-        Self { tag, number, published, confirmed, state: CopyState::Ready(confirmed) }
+        Self {
+            tag,
+            number,
+            published,
+            confirmed,
+            state: CopyState::Ready(confirmed),
+            has_seen_requeues: false,
+        }
     }
 
     /// An expiry empties a queue as a consumer does, so a depth proves something only until the copy can expire.
@@ -56,6 +61,9 @@ impl KeptOriginal {
             CopyState::Ready(_) if now >= expiry => CopyState::MayHaveExpired,
             _ if seen.has_requeues => CopyState::Ready(now),
             CopyState::Ready(since) if is_older(since, seen.longest_wait) => CopyState::Taken,
+            CopyState::Taken if seen.has_finished_all && self.has_seen_requeues && now >= expiry => {
+                CopyState::MayHaveExpired
+            }
             CopyState::Taken if seen.has_finished_all => CopyState::Finished(now),
             CopyState::Finished(time) if is_older(time, seen.counter_age) => {
                 if time < expiry || !lacks_acks {
@@ -87,9 +95,10 @@ impl KeptOriginals {
         self.messages.iter().any(|message| matches!(message.state, CopyState::Ready(_)))
     }
 
-    pub(super) fn is_batch_complete(&self, now: Duration) -> bool {
+    /// When the target confirmed the oldest copy that consumers have not finished.
+    pub(super) fn oldest_unfinished(&self) -> Option<Duration> {
         let oldest = self.messages.iter().find(|message| !matches!(message.state, CopyState::Finished(_)));
-        oldest.is_some_and(|message| message.confirmed + MAX_BATCH_TIME <= now)
+        oldest.map(|message| message.confirmed)
     }
 
     pub(super) fn count_confirmed_before(&self, time: Duration) -> u64 {
@@ -104,6 +113,7 @@ impl KeptOriginals {
     pub(super) fn observe(&mut self, expiry: Option<TargetExpiry>, requested: Duration, now: Duration) {
         let lacks_acks = expiry.as_ref().is_some_and(|seen| self.lacks_acks(seen, requested));
         for message in &mut self.messages {
+            message.has_seen_requeues |= expiry.as_ref().is_some_and(|seen| seen.has_requeues);
             message.state = match &expiry {
                 Some(seen) => message.next_state(seen, lacks_acks, requested, now),
                 None => CopyState::Safe,

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::event::{EngineCommand, Tag};
+use super::event::{EngineCommand, MessageLabel, Tag};
 
 /// A channel sends 32 commands to a quorum queue and buffers further ones. Buffered acknowledgements are lost if the
 /// channel closes, so a flush of unbatched acknowledgements must stay below that number.
@@ -27,6 +27,7 @@ pub(super) enum MessageState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LedgerSlot {
     pub(super) state: MessageState,
+    pub(super) label: MessageLabel,
     /// It goes to the queue for messages that were replayed too often.
     pub(super) over_limit: bool,
     /// It needs no publish.
@@ -37,7 +38,7 @@ pub(super) struct LedgerSlot {
 
 impl LedgerSlot {
     pub(super) fn new(state: MessageState) -> Self {
-        Self { state, over_limit: false, discard: false, may_be_newer: false }
+        Self { state, label: MessageLabel::default(), over_limit: false, discard: false, may_be_newer: false }
     }
 }
 
@@ -61,16 +62,16 @@ struct LedgerChannel {
 }
 
 /// What was acknowledged, by kind.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub(super) struct AcknowledgedMessages {
-    pub(super) replayed: u64,
-    pub(super) quarantined: u64,
+    pub(super) replayed: Vec<MessageLabel>,
+    pub(super) quarantined: Vec<MessageLabel>,
     pub(super) may_be_newer: u64,
 }
 
 impl AcknowledgedMessages {
-    pub(super) fn total(self) -> u64 {
-        self.replayed + self.quarantined
+    pub(super) fn total(&self) -> u64 {
+        (self.replayed.len() + self.quarantined.len()) as u64
     }
 }
 
@@ -223,9 +224,9 @@ impl LedgerChannel {
 
 fn count(slot: LedgerSlot, acked: &mut AcknowledgedMessages) {
     if slot.over_limit {
-        acked.quarantined += 1;
+        acked.quarantined.push(slot.label);
     } else {
-        acked.replayed += 1;
+        acked.replayed.push(slot.label);
     }
     acked.may_be_newer += u64::from(slot.may_be_newer);
 }

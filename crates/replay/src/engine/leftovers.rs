@@ -3,8 +3,6 @@
 //! A broker can answer a flush before the queue has applied its acknowledgements. If the session is lost in between,
 //! those originals return. They count as possible duplicates, unless the next pass finds too few messages for that.
 
-use super::Engine;
-
 #[derive(Debug, Default)]
 pub(super) struct Leftovers {
     /// The flushed acknowledgements that the session can still lose.
@@ -13,8 +11,6 @@ pub(super) struct Leftovers {
     in_doubt: u64,
     /// The maximum depth of the queue if all of those were applied, and no message has arrived.
     max_ready: u64,
-    /// Counted, and not yet reported to the driver.
-    unreported: u64,
 }
 
 impl Leftovers {
@@ -27,23 +23,7 @@ impl Leftovers {
     pub(super) fn settle(&mut self, ready: Option<u64>) -> u64 {
         // A quorum queue without a leader counts no messages.
         let surplus = ready.filter(|ready| *ready > 0).map(|ready| ready.saturating_sub(self.max_ready));
-        let count = std::mem::take(&mut self.in_doubt).min(surplus.unwrap_or(u64::MAX));
-        self.unreported += count;
-        count
-    }
-}
-
-impl Engine {
-    /// Takes the number of flushed acknowledgements that the queue may not have applied yet.
-    #[doc(hidden)]
-    pub fn observe_unproven_acks(&mut self, count: u64) {
-        self.leftovers.unproven = count.min(self.pass.counts.acked);
-    }
-
-    /// The possible leftovers that were counted since the last call.
-    #[doc(hidden)]
-    pub fn take_possible_leftovers(&mut self) -> u64 {
-        std::mem::take(&mut self.leftovers.unreported)
+        std::mem::take(&mut self.in_doubt).min(surplus.unwrap_or(u64::MAX))
     }
 }
 

@@ -1,12 +1,14 @@
-//! The output of one step of the engine: commands, and the time of the next step.
+//! The output of one step of the engine: commands, notices, and the time of the next step.
 
 use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand};
+use super::notice::PassNotice;
 
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     pub(super) commands: Vec<EngineCommand>,
+    pub(super) notices: Vec<PassNotice>,
     pub(super) wake: Option<Duration>,
     last_number: u64,
 }
@@ -14,6 +16,10 @@ pub(super) struct Outbox {
 impl Outbox {
     pub(super) fn push(&mut self, command: EngineCommand) {
         self.commands.push(command);
+    }
+
+    pub(super) fn notify(&mut self, notice: PassNotice) {
+        self.notices.push(notice);
     }
 
     /// Adds a command that has an answer, and returns the number of that answer.

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use self::leased::LeasedPass;
-use super::event::{EngineCommand, MessageAction, Tag};
+use super::event::{DeliveredMessage, EngineCommand, MessageAction, Tag};
 use super::ledger::{AckLimit, Ledger, LedgerSlot, MessageState};
 use super::options::ReadExtent;
 use super::outbox::Outbox;
@@ -87,7 +87,13 @@ pub(super) struct Pass {
 
 impl Pass {
     /// The pass after this one, over a queue with `ready` messages.
-    pub(super) fn next(&self, ready: u64, progress: &mut RunProgress, now: Duration) -> Self {
+    pub(super) fn next(
+        &self,
+        ready: u64,
+        unmoved: Option<u64>,
+        progress: &mut RunProgress,
+        now: Duration,
+    ) -> Self {
         let moved = progress.moved();
         let remaining = progress.remaining();
         let scan = progress.limits.scan.saturating_sub(moved);
@@ -99,7 +105,7 @@ impl Pass {
             moved_before: moved,
             ..Self::default()
         };
-        if progress.extent.leased().is_some() {
+        if progress.is_leased() {
             return Self {
                 limit: scan,
                 unmoved: Some(remaining),
@@ -118,7 +124,7 @@ impl Pass {
         Self {
             limit: to_fence.min(scan),
             is_scan_limited: scan < to_fence,
-            unmoved: progress.planned.map(|planned| planned.saturating_sub(moved)),
+            unmoved,
             counts: PassCounts { overtaking: to_fence.saturating_sub(remaining), ..PassCounts::default() },
             ..next
         }
@@ -135,7 +141,7 @@ impl Pass {
     /// Records a delivery, and returns whether it is to be moved. Unless the engine `is_moving`, none is.
     pub(super) fn on_delivery(
         &mut self,
-        (tag, bytes, action): (Tag, u64, MessageAction),
+        DeliveredMessage { tag, bytes, action, label, .. }: DeliveredMessage,
         is_moving: bool,
         progress: &mut RunProgress,
         outbox: &mut Outbox,
@@ -177,7 +183,7 @@ impl Pass {
             }
         };
         let may_be_newer = progress.estimate.may_be_newer(self.counts.read);
-        self.ledger.insert(tag, LedgerSlot { may_be_newer, ..slot });
+        self.ledger.insert(tag, LedgerSlot { label, may_be_newer, ..slot });
         progress.counts.examined = progress.counts.examined.max(self.moved_before + self.counts.read);
         progress.counts.matched = progress.counts.matched.max(self.moved_before + self.counts.selected);
         is_selected
@@ -373,17 +379,18 @@ mod tests {
         let resources = ReadResources::default();
         let limits =
             Limits { messages: None, unselected: 0, scan: 100, deadline, consumer_timeout: None, resources };
-        let mut progress = RunProgress::new(limits, None, Duration::ZERO);
+        let mut progress = RunProgress::new(limits, &Default::default(), None);
         let mut outbox = Outbox::default();
         progress.extent = ReadExtent::WholeQueue;
         progress.fence = Some(RunFence { count: 1, time: 0 });
-        let mut pass = Pass::default().next(3, &mut progress, Duration::ZERO);
+        let mut pass = Pass::default().next(3, None, &mut progress, Duration::ZERO);
         pass.start(&progress, 10, &mut outbox);
         for (number, why) in
             (1..).zip([KeptReason::NotSelected, KeptReason::Returned, KeptReason::NotSelected])
         {
             assert!(!pass.is_read());
-            let delivery = (Tag { pass: 1, channel: 0, number }, 1, MessageAction::Leave { why, name: None });
+            let tag = Tag { pass: 1, channel: 0, number };
+            let delivery = DeliveredMessage::new(tag, 1, MessageAction::Leave { why, name: None });
             pass.on_delivery(delivery, true, &mut progress, &mut outbox);
         }
         assert!(pass.is_read());

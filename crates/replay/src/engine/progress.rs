@@ -1,9 +1,7 @@
 //! The counts of a run across all its passes and workers, and the limits on them.
 
-use std::time::Duration;
-
 use super::fence_estimate::FenceEstimate;
-use super::options::ReadExtent;
+use super::options::{EngineOptions, ReadExtent};
 use crate::engine::outcome::{Checkpoint, Counts};
 use crate::settings::{Limits, RunFence};
 
@@ -26,16 +24,15 @@ pub(super) struct RunProgress {
     pub(super) requeued: u64,
     /// The messages that the target has confirmed, including duplicates.
     pub(super) confirmed: u64,
-    worker_started: Duration,
 }
 
 impl RunProgress {
-    pub(super) fn new(limits: Limits, checkpoint: Option<Checkpoint>, now: Duration) -> Self {
+    pub(super) fn new(limits: Limits, options: &EngineOptions, checkpoint: Option<Checkpoint>) -> Self {
         let mut progress = Self {
             limits,
-            extent: ReadExtent::default(),
-            planned: None,
-            overlaps_consumers: false,
+            extent: options.extent,
+            planned: options.planned,
+            overlaps_consumers: !options.has_unbatched_acks && options.extent != ReadExtent::UntilDrained,
             fence: None,
             counts: Counts::default(),
             estimate: FenceEstimate::default(),
@@ -43,7 +40,6 @@ impl RunProgress {
             may_be_purged: false,
             requeued: 0,
             confirmed: 0,
-            worker_started: now,
         };
         if let Some(checkpoint) = checkpoint {
             progress.fence = Some(checkpoint.fence);
@@ -55,7 +51,12 @@ impl RunProgress {
             progress.may_be_purged = true;
             progress.estimate = FenceEstimate::after_crash(checkpoint.under_way);
         }
+        progress.requeued = progress.requeued.max(options.requeued);
         progress
+    }
+
+    pub(super) fn is_leased(&self) -> bool {
+        self.extent == ReadExtent::UntilDrained
     }
 
     /// Messages whose acknowledgement the broker has processed.
@@ -69,13 +70,8 @@ impl RunProgress {
 
     /// Messages before the fence that are not counted as moved. In a leased queue, only an exact plan bounds them.
     pub(super) fn remaining(&self) -> u64 {
-        let total = self.extent.leased().map_or(self.at_start(), |_| self.planned.unwrap_or(u64::MAX));
+        let total = if self.is_leased() { self.planned.unwrap_or(u64::MAX) } else { self.at_start() };
         total.saturating_sub(self.moved())
-    }
-
-    pub(super) fn deadline(&self) -> Duration {
-        let from = self.started.map_or(self.worker_started, Duration::from_millis);
-        from.saturating_add(self.limits.deadline)
     }
 
     /// Whether the moved and the `unsettled` messages reach the limit. If the selection exceeds the limit, messages
@@ -86,7 +82,7 @@ impl RunProgress {
         let could_exceed = match self.extent {
             ReadExtent::AtStart | ReadExtent::AtPlan => selected > limit,
             ReadExtent::WholeQueue => false,
-            ReadExtent::UntilDrained(_) => self.planned.is_none(),
+            ReadExtent::UntilDrained => self.planned.is_none(),
         };
         let uncounted = if could_exceed { self.estimate.uncounted() } else { 0 };
         self.moved() + unsettled + uncounted >= limit

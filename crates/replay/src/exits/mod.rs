@@ -231,6 +231,14 @@ impl TargetExits {
         self.rules().map(|(exit, _)| exit).next()
     }
 
+    /// Whether a message that fails again can be dropped.
+    pub fn loses_failures(&self) -> bool {
+        self.exits.iter().any(|exit| {
+            matches!(exit.kind, ExitKind::Rejection | ExitKind::AutoAcknowledgement)
+                && matches!(exit.effect, ExitEffect::Drops | ExitEffect::Accepted)
+        })
+    }
+
     /// Whether the pace needs [`RunDepth::tried`].
     pub fn paces_expiry(&self) -> bool {
         self.rules()

@@ -2,9 +2,13 @@
 
 use std::time::Duration;
 
+use crate::message::broker::BrokerKind;
 use crate::results::progress::LEASED_COUNT_DELAY;
+use crate::settings::thresholds::STATISTICS_INTERVAL;
 use crate::settings::{RunGuard, RunPace};
 
+/// The default of the usual Kafka clients.
+const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 const MIN_DEADLINE_RESERVE: Duration = Duration::from_secs(20);
 
 /// The time for that many messages: the ramp, then the full rate, and a pause after each batch
@@ -18,14 +22,27 @@ pub fn expected(messages: u64, pace: &RunPace) -> Duration {
     moving(messages, pace).saturating_add(times(pace.pause, pauses))
 }
 
-/// The shortest waits of the replay guard for a leased queue: after its first test, and after the last message.
-/// `units` are the messages that move, or their groups if a test takes whole groups.
-pub fn guard_waits(units: u64, guard: &RunGuard) -> Duration {
+/// The waits of the replay guard with quick consumers: until it trusts them, and after the last message. `units` are the
+/// messages that move, or their groups if a test takes whole groups.
+pub fn guard_waits(units: u64, pace: &RunPace, guard: &RunGuard, broker: BrokerKind) -> Duration {
     if units == 0 || !guard.waits_for_evidence() {
         return Duration::ZERO;
     }
-    let test = if units > u64::from(guard.canary.messages) { LEASED_COUNT_DELAY } else { Duration::ZERO };
-    test + LEASED_COUNT_DELAY.max(guard.wait_for_returns)
+    let sample = u64::from(guard.sample);
+    // A sample's results arrive while its later messages move.
+    let for_sample = |delay: Duration, samples: u64| {
+        times(delay.saturating_sub(expected(sample, pace)), samples.min((units - 1) / sample.max(1)))
+    };
+    let (delay, first_waits) = match broker {
+        BrokerKind::RabbitMq => (STATISTICS_INTERVAL, for_sample(STATISTICS_INTERVAL, 1)),
+        BrokerKind::Kafka => (COMMIT_INTERVAL, for_sample(COMMIT_INTERVAL, 2)),
+        BrokerKind::Nats => (Duration::ZERO, Duration::ZERO),
+        BrokerKind::Sqs if units > u64::from(guard.canary.messages) => {
+            (LEASED_COUNT_DELAY, LEASED_COUNT_DELAY)
+        }
+        BrokerKind::Sqs => (LEASED_COUNT_DELAY, Duration::ZERO),
+    };
+    first_waits + delay.max(guard.wait_for_returns)
 }
 
 /// Whether the `remaining` messages can still move before the deadline, but only if they wait for no further results.
@@ -123,12 +140,16 @@ mod tests {
     }
 
     #[rstest]
-    #[case::test_and_end(6, 1, 120)]
-    #[case::too_few_for_a_test(5, 1, 60)]
-    #[case::requested_wait(5, 100, 100)]
-    #[case::no_wait_for_returns(6, 0, 0)]
-    #[case::nothing_moves(0, 1, 0)]
-    fn guard_waits_for_the_late_counts_of_a_leased_queue(
+    #[case::test_and_end(BrokerKind::Sqs, 6, 1, 120)]
+    #[case::too_few_for_a_test(BrokerKind::Sqs, 5, 1, 60)]
+    #[case::requested_wait(BrokerKind::Sqs, 5, 100, 100)]
+    #[case::no_wait_for_returns(BrokerKind::Sqs, 6, 0, 0)]
+    #[case::nothing_moves(BrokerKind::Sqs, 0, 1, 0)]
+    #[case::one_sample(BrokerKind::RabbitMq, 50, 1, 5)]
+    #[case::statistics_twice(BrokerKind::RabbitMq, 500, 1, 9)]
+    #[case::three_commits(BrokerKind::Kafka, 500, 1, 13)]
+    fn guard_waits_for_the_evidence_of_its_broker(
+        #[case] broker: BrokerKind,
         #[case] units: u64,
         #[case] wait_for_returns: u64,
         #[case] wanted: u64,
@@ -143,7 +164,7 @@ mod tests {
             max_unroutable: 1,
             wait_for_returns: Duration::from_secs(wait_for_returns),
         };
-        let waits = guard_waits(units, &guard);
+        let waits = guard_waits(units, &pace(50, 50, 0, None), &guard, broker);
         assert_eq!(waits.as_secs(), wanted);
     }
 }

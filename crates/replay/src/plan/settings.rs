@@ -63,15 +63,9 @@ pub struct RunSettings {
     pub recovery: RecoveryContext,
     /// The messages that the plan leaves to other replays.
     pub withheld: Arc<HashSet<Fingerprint>>,
-    /// Where a topic ended when the plan was made. The worker sets it.
-    pub end_offsets: Option<EndOffsets>,
-    /// Whether the plan names its messages. The worker sets it.
-    pub has_exact_plan: bool,
-    /// What the plan has reported about the routes. The worker sets it.
-    pub planned_routes: Option<PlannedRoutes>,
-    /// The planned groups of a FIFO queue. The worker sets them.
-    pub groups: Option<Arc<PlannedMessages>>,
-    /// Whether a message of these groups moves only if it has failed in the work queue, regardless of the selection.
+    /// Empty while the plan is being made.
+    pub planned: PlannedFacts,
+    /// Whether a message of the planned groups moves only if it has failed in the work queue, regardless of the selection.
     pub requires_work_queue: bool,
     /// The settings of the replay guard.
     pub guard: RunGuard,
@@ -89,6 +83,19 @@ pub struct RunSettings {
     pub names: SettingNames,
 }
 
+/// What the plan has found. No user can request it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct PlannedFacts {
+    /// Where a topic ended.
+    pub end_offsets: Option<EndOffsets>,
+    /// Whether the plan names its messages.
+    pub is_exact: bool,
+    /// What the plan has reported about the routes.
+    pub routes: Option<PlannedRoutes>,
+    /// The planned groups of a FIFO queue.
+    pub groups: Option<Arc<PlannedMessages>>,
+}
+
 pub fn without_error_texts(headers: &[String], frameworks: &FrameworkTable) -> Vec<String> {
     headers.iter().filter(|name| !frameworks.may_have_error_text(name)).cloned().collect()
 }
@@ -96,7 +103,10 @@ pub fn without_error_texts(headers: &[String], frameworks: &FrameworkTable) -> V
 impl RunSettings {
     /// The records that the worker reads and counts. `None` for all, and for a queue.
     pub fn log_scope(&self) -> Option<LogScope> {
-        LogScope::of_selection(&self.criteria, self.end_offsets.clone().filter(|_| self.has_exact_plan)?)
+        LogScope::of_selection(
+            &self.criteria,
+            self.planned.end_offsets.clone().filter(|_| self.planned.is_exact)?,
+        )
     }
 
     pub fn with_frameworks(self, frameworks: FrameworkTable) -> Result<Self, Vec<Problem>> {
@@ -160,7 +170,7 @@ impl RunSettings {
             originals_queue: self.originals_queue().cloned(),
             reserves_duplicate_room: false,
             has_own_retries: self.external_dlq.is_some(),
-            planned: self.planned_routes.clone(),
+            planned: self.planned.routes.clone(),
             accepted: self.accepted_losses.clone(),
             names: self.names,
         })

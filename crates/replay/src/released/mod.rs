@@ -1,10 +1,11 @@
 //! Released items that were replaced, and wrappers that have only the released members of a type.
 //! Only `redrive`'s re-exports and tests use them.
 
+pub mod adaptive;
 pub mod built_in_frameworks;
 pub mod circuit_breaker;
 pub mod drain;
-mod engine;
+pub mod engine;
 pub mod export;
 pub mod preflight;
 pub mod recovery;

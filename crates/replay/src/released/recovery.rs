@@ -1,17 +1,12 @@
 //! The released functions of recovery. They know nothing of skipped retries, undated messages and held messages.
 
-use std::time::Duration;
-
 use crate::framework::FrameworkTable;
 use crate::message::Message;
-use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, TargetCounts, TargetSample};
 use crate::recovery::count::{DeadLetterCensus, RecoveryCount};
 use crate::released::selection::ReplayClassifier;
-use crate::results::progress::FinishedMessages;
 use crate::selection::Criteria;
 use crate::selection::attempts::{AttemptRule, MessageAttempts, MessageSchedule, NextAttempt};
 use crate::selection::schedule::{MessageScheduler, RecoveryContext, RecoverySchedule};
-use crate::settings::RunPace;
 use crate::settings::thresholds::EARLY_REPEATS;
 
 /// The maximum number of excused returns of a message that has had all its retries.
@@ -69,20 +64,5 @@ impl RecoveryCount {
         let mut census = DeadLetterCensus { count: *self, ..DeadLetterCensus::default() };
         census.add(message, false, &mut classifier.inner, now);
         *self = census.count;
-    }
-}
-
-#[doc(hidden)]
-impl AdaptivePace {
-    #[deprecated = "can't tell the messages that consumers hold from those in retry queues"]
-    pub fn decide(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> AdaptiveStep {
-        let held = target.depth.unwrap_or_default().saturating_sub(target.ready);
-        let depth = target.depth.unwrap_or(u64::MAX);
-        let growth = depth.saturating_sub(self.lowest_depth.unwrap_or_default());
-        let finished = FinishedMessages {
-            certain: self.moved.saturating_sub(depth),
-            presumed: self.moved.saturating_sub(growth),
-        };
-        self.next_step(TargetSample { counts: target, held, finished }, pace, now)
     }
 }

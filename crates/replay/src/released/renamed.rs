@@ -2,8 +2,9 @@
 
 #![allow(non_snake_case, non_upper_case_globals, reason = "some stand in for enum variants")]
 
+use super::engine::EngineEvent;
 use crate::dead_letter::rewrite::Purpose;
-use crate::engine::{EngineEvent, Tag};
+use crate::engine::Tag;
 use crate::message::Message;
 use crate::recovery::retry_breaker::RetryBreaker;
 use crate::selection::Expression;

@@ -32,8 +32,7 @@ pub struct DepthCheck {
 
 impl DepthCheck {
     /// The arrivals of this pass. Messages in transit to the run are missing, so the highest result is the best.
-    #[doc(hidden)]
-    pub fn arrivals(self) -> u64 {
+    pub(crate) fn arrivals(self) -> u64 {
         (self.ready + self.held).saturating_sub(self.expected)
     }
 }
@@ -130,6 +129,17 @@ impl ReplayGuard {
             true => u64::MAX,
             false => self.judged + u64::from(guard.sample),
         }
+    }
+
+    /// The messages that had moved before it began.
+    pub fn earlier(&self) -> u64 {
+        self.earlier
+    }
+
+    /// Whether consumers have finished some of its messages, and too few of those are known to have failed.
+    pub fn has_seen_success(&self, finished: u64, guard: &RunGuard) -> bool {
+        let tried = finished.saturating_sub(self.earlier);
+        tried > 0 && !exceeds(self.counted.failed, guard.stop_on_return_percent, tried)
     }
 
     /// The sample that would fail if all new dead letters were the run's own.

@@ -4,7 +4,7 @@ mod causes;
 mod released_queue;
 mod sqs;
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
@@ -31,6 +31,9 @@ use crate::view::BrokerView;
 const MAX_REMEMBERED: usize = 250_000;
 /// The maximum if consumers keep the headers. A sample then suffices to detect a consumer that drops them.
 const MAX_SAMPLED: usize = 8_000;
+
+/// The maximum number of moved messages whose earlier cause is remembered. It covers the largest stored plan.
+const MAX_ORIGINS: usize = 100_000;
 
 /// A hash of the parts of a dead letter that are the same after each failure. It is valid only within one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -72,9 +75,18 @@ pub struct MovedKeys {
     bodies: VecDeque<(ReturnKey, u64)>,
     /// Replaces the keys if the broker answers each publish with an id.
     sent: Arc<SentMessages>,
+    /// The index of each one's cause in the plan. `None` for a key that messages of several causes share.
+    origins: Arc<HashMap<ReturnKey, Option<u8>>>,
 }
 
 impl MovedKeys {
+    pub fn record_cause(&mut self, key: ReturnKey, cause: u8) {
+        if self.origins.len() < MAX_ORIGINS {
+            let origin = Arc::make_mut(&mut self.origins).entry(key).or_insert(Some(cause));
+            origin.take_if(|earlier| *earlier != cause);
+        }
+    }
+
     pub fn record(&mut self, return_key: ReturnKey, time: u64, criteria: &ReturnCriteria) {
         if self.keys.len() >= if criteria.may_drop_headers { MAX_REMEMBERED } else { MAX_SAMPLED } {
             self.keys.pop_front();
@@ -112,6 +124,12 @@ pub struct ReturnCriteria {
     pub earlier_records: Option<EndOffsets>,
 }
 
+impl ReturnCriteria {
+    pub fn context(&self) -> FailureContext<'_> {
+        FailureContext { queues: &self.queues, frameworks: &self.frameworks }
+    }
+}
+
 /// The messages of a queue that were there before the run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EarlierMessages {
@@ -130,6 +148,8 @@ pub struct ReturnObservation {
     /// The moved messages that are dead letters again.
     pub returned: Count,
     pub causes: ReturnCauses,
+    /// Those whose earlier cause is known, by its index in the plan.
+    pub by_origin: BTreeMap<u8, ReturnCauses>,
     /// The numbers of their publishes, if the broker has answered those with ids.
     pub publishes: HashSet<u64>,
     /// Dead letters that resemble moved messages. They can pause a run, but don't prove that it has failed.
@@ -145,9 +165,15 @@ pub struct ReturnObservation {
 impl ReturnObservation {
     /// For a queue that was not read.
     pub fn unknown(why: String) -> Self {
+        Self { returned: Count::unknown(why), ..Self::none() }
+    }
+
+    /// For a queue that is known to have no new message.
+    pub fn none() -> Self {
         Self {
-            returned: Count::unknown(why),
+            returned: Count::Complete(0),
             causes: ReturnCauses::default(),
+            by_origin: BTreeMap::new(),
             publishes: HashSet::new(),
             suspected: 0,
             leftovers: 0,
@@ -189,6 +215,8 @@ pub struct ReturnCounter {
     publishes: HashSet<u64>,
     pub returned: u64,
     causes: ReturnCauses,
+    origins: Arc<HashMap<ReturnKey, Option<u8>>>,
+    by_origin: BTreeMap<u8, ReturnCauses>,
     /// Unidentified dead letters that resemble moved ones. They can pause a run, but don't prove that it has failed.
     pub suspected: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
@@ -232,6 +260,8 @@ impl ReturnCounter {
             publishes: HashSet::new(),
             suspected: Default::default(),
             returned: Default::default(),
+            origins: moved.origins.clone(),
+            by_origin: BTreeMap::new(),
             causes: ReturnCauses::default(),
             unidentified: Default::default(),
             with_other_id: Default::default(),
@@ -241,7 +271,6 @@ impl ReturnCounter {
     }
 
     /// For a queue that may have brought back the originals of any moved messages.
-    #[doc(hidden)]
     pub fn expect_leftovers(&mut self) {
         self.leftovers = Some(0);
     }
@@ -253,6 +282,7 @@ impl ReturnCounter {
         ReturnObservation {
             returned,
             causes: self.causes.clone(),
+            by_origin: self.by_origin.clone(),
             publishes: self.publishes.clone(),
             suspected,
             leftovers: self.leftovers.unwrap_or_default(),
@@ -276,8 +306,12 @@ impl ReturnCounter {
             let before = counter.returned;
             counter.count(letter);
             if counter.returned > before {
-                let ReturnCriteria { queues, frameworks, .. } = &counter.criteria;
-                counter.causes.add(Cause::read(&message, FailureContext { queues, frameworks }), 1);
+                let cause = Cause::read(&message, counter.criteria.context());
+                let by_body = || counter.origins.get(&ReturnKey::of_bytes(&message.body));
+                if let Some(origin) = counter.origins.get(&key).or_else(by_body).copied().flatten() {
+                    counter.by_origin.entry(origin).or_default().add(cause.clone(), 1);
+                }
+                counter.causes.add(cause, 1);
             }
         }
     }

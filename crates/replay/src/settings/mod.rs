@@ -134,7 +134,7 @@ impl RunGuard {
     /// Whether the results of moved messages decide when further ones may move.
     #[doc(hidden)]
     pub fn waits_for_evidence(&self) -> bool {
-        self.require_consumers && !self.wait_for_returns.is_zero() && self.min_returns != u32::MAX
+        self.require_consumers && !self.wait_for_returns.is_zero()
     }
 }
 

@@ -2,31 +2,15 @@
 
 #![allow(deprecated, reason = "these tests are the only callers")]
 
-use std::time::Duration;
-
-use redrive_replay::engine::{Engine, EngineOptions, Setup};
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::{PlanInput, PlannedReplay};
 use redrive_replay::recovery::retry_breaker::RetryBreaker;
 use redrive_replay::released::preflight::{danger_of_reading, findings};
 use redrive_topology::read_safety::{ReadFacts, ReaderOptions, read_refusals};
 
-use crate::engine::properties::{controls, unlimited};
+use crate::engine::properties::controls;
 use crate::plans::plan_of;
 use crate::preflight::{asked, facts, guard, with_origin, with_target};
-
-#[test]
-fn new_engine_has_the_default_options() {
-    let setup =
-        || Setup { limits: unlimited(None), controls: controls(10, 5, 5), checkpoint: None, planned: None };
-    let released = Engine::new(setup(), Duration::ZERO);
-    let current = Engine::start(
-        setup(),
-        EngineOptions { has_unbatched_acks: true, ..EngineOptions::default() },
-        Duration::ZERO,
-    );
-    assert_eq!(format!("{released:?}"), format!("{current:?}"));
-}
 
 #[test]
 fn plan_and_danger_of_reading_have_the_refusals_of_the_queue() {

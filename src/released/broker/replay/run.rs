@@ -1,22 +1,83 @@
 //! A transfer without a plan and without a check of its target's exits.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::engine::outcome::{Checkpoint, RunEnd};
-use redrive_replay::engine::{EngineOptions, Setup};
+use redrive_replay::count::Count;
+use redrive_replay::engine::Setup;
+use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts, RunEnd};
+use redrive_replay::released::engine::{to_activity, to_run, to_run_end};
+use redrive_replay::run::{PartPhase, ReturnQuery, Run, RunEvent, RunObservation};
 use redrive_replay::selection::classifier::MessageClassifier;
-use redrive_replay::settings::{Limits, ReplayControls, ReplayTarget, RunFence};
+use redrive_replay::settings::{Limits, ReplayControls, ReplayTarget, RunFence, from_epoch_millis, millis};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::returns::ReturnSearch;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ScanError};
 use crate::brokers::rabbitmq::Management;
 use crate::brokers::rabbitmq::replay::{AmqpTransfer, ReplayExchange, ReplayedQueue, SessionSettings};
+use crate::replay_worker::clock;
 use crate::replay_worker::transfer::{
-    JournalError, MovedMessage, RunReport, TransferJournal, TransferPart, TransferRun, TransferSteering,
+    JournalError, MovedMessage, RunHost, RunSteering, RunTransfer, SurveyFindings, TransferJournal,
+    TransferPart, drive,
 };
+
+/// The current state of a run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RunReport {
+    /// Whether messages move, or why they don't.
+    pub activity: Activity,
+    /// Whether the run is paused without the lock on its queue.
+    pub has_released_queue: bool,
+    /// The end marker, once it is set.
+    pub fence: Option<RunFence>,
+    /// The message counts.
+    pub counts: Counts,
+    /// The current rate, in messages per second.
+    pub rate: f64,
+    /// Whether the worker has not opened the queue yet.
+    pub is_connecting: bool,
+    /// When the next test begins, if the replay guard has paused the run.
+    pub next_test: Option<jiff::Timestamp>,
+    /// The moved messages that the replay guard has found among the dead letters.
+    pub returned: u64,
+}
+
+/// Such a run observes only its queue and its target.
+impl RunHost for watch::Sender<RunReport> {
+    fn report(&self, run: &Run, now: Duration) {
+        let state = run.parts()[0].state();
+        self.send_replace(RunReport {
+            activity: to_activity(&state.activity),
+            has_released_queue: state.activity.has_released_queue,
+            fence: run.fence(),
+            counts: run.counts().clone(),
+            rate: run.per_second(now),
+            is_connecting: state.activity.phase == PartPhase::Connecting,
+            next_test: state.findings.next_test.map(|time| from_epoch_millis(millis(time))),
+            returned: state.findings.returned,
+        });
+    }
+
+    fn observe(
+        &self,
+        _: RunObservation,
+        _: SurveyFindings,
+        _: CancellationToken,
+    ) -> BoxFuture<'_, Result<RunEvent, ScanError>> {
+        unreachable!("the part is not observed")
+    }
+
+    fn count_returns_elsewhere<'a>(
+        &'a self,
+        _: &'a ReturnQuery,
+        _: &'a CancellationToken,
+    ) -> BoxFuture<'a, Result<Count, ScanError>> {
+        Box::pin(std::future::ready(Ok(Count::Complete(0))))
+    }
+}
 
 /// The fixed settings of a run.
 pub struct Assignment<J> {
@@ -99,14 +160,18 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     let transfer =
         Arc::new(AmqpTransfer::unchecked(sessions, target.only_queue(assignment.watched.as_slice())));
     let returns = ReturnSearch { request: assignment.request, scan_limit: limits.scan }.to_tracker();
-    let run = TransferRun {
-        parts: vec![TransferPart::new(transfer.clone(), Box::new(assignment.classifier), returns, None)],
-        check: transfer,
+    let setup = Setup { limits, controls: controls.borrow().clone(), checkpoint, planned };
+    let transfer = RunTransfer {
+        parts: vec![TransferPart::new(transfer, Box::new(assignment.classifier), returns, None, Vec::new())],
         queue: from.queue,
-        setup: Setup { limits, controls: controls.borrow().clone(), checkpoint, planned },
-        options: EngineOptions::default(),
+        takes_turns: false,
         audited: None,
-        journal: Arc::new(JournalAdapter(journal)),
+        journal: Some(&JournalAdapter(journal)),
     };
-    run.run(TransferSteering { controls, test_requests: Arc::default(), stop, reports }).await
+    let steering = RunSteering { controls, test_requests: Arc::default(), stop };
+    let driven = drive(to_run(setup, false, clock::since_epoch()), transfer, &reports, steering).await;
+    match (to_run_end(&driven.parts[0]), driven.failure) {
+        (RunEnd::Interrupted, Some(ScanError::Broker(error))) => Err(error),
+        (end, _) => Ok(end),
+    }
 }

@@ -1,38 +1,62 @@
-//! Moves the parts of a shared DLQ together, so that the number of reads does not depend on the number of parts.
+//! Moves the parts of a shared DLQ in one run. The parts that it hands over continue alone afterwards.
 //!
-//! Each part keeps its own worker, with its plan, checks, counts and outcome. A joint transfer waits only briefly
-//! for one target. If a part needs a pace or a pause, the transfer ends and starts again without that part. The part's worker
-//! continues alone afterwards.
-//!
-//! A joint transfer saves no checkpoint while it runs, so it suits only stores that end with their process.
+//! A joint run saves no checkpoint, so it suits only stores that end with their process.
 
-mod check;
 mod journal;
-mod member;
-mod transfer;
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use futures::StreamExt;
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::words::BrokerWords;
+use redrive_replay::run::{Part, PartEnd};
 use redrive_topology::finding_code::FindingCode;
-use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
-use self::member::JointMember;
-pub(crate) use self::member::JointPlan;
-use self::transfer::JointTransferEnd;
-use super::WorkerGroup;
-use crate::replay_worker::audit::AuditFile;
+use self::journal::JointJournal;
+use super::host::RunWorkers;
+use super::{WorkResult, Worker};
+use crate::brokers::interface::ScanError;
+use crate::replay_worker::WorkerPlan;
+use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail};
+use crate::replay_worker::store::ReplayStore;
 
 /// The maximum number of parts in one joint run. Each watches its target through the management API.
 pub(crate) const MAX_JOINT_PARTS: usize = 32;
 
+pub(crate) struct JointPlan {
+    pub(crate) plan: WorkerPlan,
+    pub(crate) store: Arc<dyn ReplayStore>,
+    pub(crate) subject: AuditSubject,
+}
+
+impl JointPlan {
+    /// Rounds and a slow start give each consumer its own pace. On a leased queue, each part needs its own test.
+    fn can_join(&self) -> bool {
+        let WorkerPlan { run, shown, messages, .. } = &self.plan;
+        let waits_for_consumer =
+            run.guard.require_consumers && shown.finding(FindingCode::TargetNoConsumers).is_some();
+        self.plan.is_intact()
+            && messages.is_some()
+            && !run.is_adaptive
+            && run.pace.ramp.is_none()
+            && !waits_for_consumer
+            && !self.plan.broker.capabilities().has_leased_reads
+    }
+}
+
+struct JointMember {
+    worker: Worker,
+    subject: AuditSubject,
+    _store_exchange: AbortOnDropHandle<()>,
+}
+
 pub(crate) struct JointRun {
     /// The parts without an outcome, by their position in the list of plans.
-    members: BTreeMap<usize, JointMember>,
+    members: BTreeMap<usize, (JointMember, Part)>,
     audit_file: Arc<AuditFile>,
-    words: BrokerWords,
 }
 
 impl JointRun {
@@ -40,20 +64,40 @@ impl JointRun {
     /// targets. A part that can't start is left to [`super::work`], which reports the reason.
     pub(crate) async fn start(plans: Vec<JointPlan>, audit_file: Arc<AuditFile>) -> Self {
         let candidates = Vec::from_iter(plans.into_iter().enumerate().filter(|(_, plan)| plan.can_join()));
-        let mut members = BTreeMap::new();
+        let mut joint = Self { members: BTreeMap::new(), audit_file };
         if candidates.len() > 1 {
             for (index, plan) in candidates {
-                if let Some(member) = Box::pin(JointMember::start(plan, audit_file.clone())).await {
-                    members.insert(index, member);
-                }
+                let member = Box::pin(joint.start_member(plan)).await;
+                joint.members.extend(member.map(|member| (index, member)));
             }
         }
-        if members.len() == 1 {
-            members.clear();
+        if joint.members.len() == 1 {
+            joint.members.clear();
         }
-        let words =
-            members.values().next().map(|member| member.worker.capabilities().words).unwrap_or_default();
-        Self { members, audit_file, words }
+        joint
+    }
+
+    /// `None` unless the part can start now, at the full pace.
+    async fn start_member(
+        &self,
+        JointPlan { plan, store, subject }: JointPlan,
+    ) -> Option<(JointMember, Part)> {
+        let mut directives = store.directives();
+        let mut worker = Worker::new(plan, store, directives.next().await, CancellationToken::new());
+        let Ok(ControlFlow::Continue(part)) = worker.start(&self.to_trail(&subject)).await else {
+            tracing::info!(part = subject.run.name, "the part can't start together with the others");
+            return None;
+        };
+        if let Some(exit) = worker.task.exits()?.current().limiting() {
+            tracing::info!(part = subject.run.name, why = exit.cause, "the part needs its own pace");
+            return None;
+        }
+        let _store_exchange = AbortOnDropHandle::new(tokio::spawn(worker.exchange_with_store(directives)));
+        Some((JointMember { worker, subject, _store_exchange }, part))
+    }
+
+    fn to_trail(&self, subject: &AuditSubject) -> AuditTrail {
+        AuditTrail::in_file(subject.clone(), self.audit_file.clone())
     }
 
     /// The positions of the parts that have no outcome yet. After [`Self::run`], only those that have begun to move.
@@ -61,70 +105,62 @@ impl JointRun {
         self.members.keys().copied().collect()
     }
 
-    /// Moves messages while at least two parts can share a read, and ends the parts that have no more to move.
+    /// Whether moved messages of an open part have failed again. It may pause for long, so it should continue last.
+    pub(crate) fn has_failures(&self, index: usize) -> bool {
+        self.members.get(&index).is_some_and(|(_, part)| {
+            let findings = &part.state().findings;
+            findings.returned > 0 || findings.next_test.is_some()
+        })
+    }
+
+    /// Moves messages while at least two parts can share a pass, and ends the parts that have no more to move.
     pub(crate) async fn run(&mut self) {
-        let began = Instant::now();
-        // A part that runs alone needs one transfer. More transfers than parts would save no reads.
-        for _ in 0..self.members.len() {
-            if self.members.values().filter(|member| member.is_joined()).count() < 2 {
-                break;
-            }
-            match Box::pin(self.transfer(began.elapsed())).await {
-                JointTransferEnd::Repeat => self.count_returns().await,
-                JointTransferEnd::Last => break,
+        self.run_all(None).await;
+    }
+
+    /// `outcome` ends all parts without another pass.
+    async fn run_all(&mut self, outcome: Option<ReplayOutcome>) {
+        let (members, parts): (Vec<_>, Vec<_>) = std::mem::take(&mut self.members)
+            .into_iter()
+            .map(|(index, (member, part))| ((index, member), part))
+            .unzip();
+        if members.is_empty() {
+            return;
+        }
+        let workers = Vec::from_iter(members.iter().map(|(_, member)| &member.worker));
+        let journal = JointJournal::new(&self.audit_file, members.iter().map(|(_, member)| member));
+        let driven = match outcome {
+            Some(outcome) => RunWorkers(&workers).end(parts, outcome).await,
+            None => RunWorkers(&workers).run(parts, &journal).await,
+        };
+        for ((index, member), part) in members.into_iter().zip(driven.parts) {
+            match part.end() {
+                Some(PartEnd::Ended(_)) => member.save(Ok(member.worker.conclude(&part))).await,
+                _ if part.state().checkpoint.is_some() => drop(self.members.insert(index, (member, part))),
+                _ => {}
             }
         }
-        self.members.retain(|_, member| member.has_begun());
-        self.members.values().for_each(JointMember::wait_for_turn);
-        let Some(first) = self.members.values().next() else { return };
-        let ended = match first.worker.task.plan.shown.finding(FindingCode::ScanLimit) {
-            Some(_) => ReplayOutcome::ScanLimitReached,
-            None => ReplayOutcome::Completed,
-        };
-        self.conclude(JointMember::is_at_end, ended).await;
     }
 
     /// Lets the worker of an open part continue. If its store has no outcome afterwards, it needs a new worker.
     pub(crate) async fn continue_alone(&mut self, index: usize) {
-        self.conclude(JointMember::is_cancelled, ReplayOutcome::Cancelled).await;
-        let Some(member) = self.members.remove(&index) else { return };
-        let before = member.moved();
-        member.worker.pause(&format!("the replay reads the {} again", self.words.queue));
-        member.resume_clock();
-        member.save_result(Box::pin(member.worker.drive(&member.started)).await).await;
-        self.members.values().for_each(|other| other.on_moved_by_others(member.moved() - before));
-    }
-
-    async fn conclude(&mut self, is_ending: fn(&JointMember) -> bool, ended: ReplayOutcome) {
-        let ending = Vec::from_iter(
-            self.members.extract_if(.., |_, member| is_ending(member)).map(|(_, member)| member),
-        );
-        ending.iter().for_each(JointMember::resume_clock);
-        let workers = Vec::from_iter(ending.iter().map(|member| &member.worker));
-        let results = Box::pin(WorkerGroup(&workers).conclude(ended)).await;
-        for (member, result) in ending.iter().zip(results) {
-            member.save_result(Ok(result)).await;
+        if self.members.values().any(|(member, _)| member.worker.supervision.ended.is_cancelled()) {
+            Box::pin(self.run_all(Some(ReplayOutcome::Cancelled))).await;
         }
+        let Some((member, part)) = self.members.remove(&index) else { return };
+        let before = part.moved();
+        let words = member.worker.capabilities().words;
+        member.worker.pause(&format!("the replay reads the {} again", words.queue));
+        let (part, result) = Box::pin(member.worker.run_alone(part, self.to_trail(&member.subject))).await;
+        member.save(result).await;
+        self.members.values_mut().for_each(|(_, other)| other.on_moved_by_others(part.moved() - before));
     }
+}
 
-    /// Reads the queue for the replay guards of the parts that have more to move.
-    async fn count_returns(&mut self) {
-        let members = Vec::from_iter(
-            self.members.values_mut().filter(|member| member.has_begun() && !member.is_at_end()),
-        );
-        let workers = Vec::from_iter(members.iter().map(|member| &member.worker));
-        let Some(first) = workers.first() else { return };
-        workers
-            .iter()
-            .for_each(|worker| worker.pause(&format!("the replay checks each {}", self.words.work_queue)));
-        let count =
-            WorkerGroup(&workers).count_returns_in(&first.task.plan.run.from, &first.supervision.ended);
-        let observed = Box::pin(count).await;
-        let observed = observed
-            .inspect_err(|error| tracing::warn!(%error, "the messages that failed again can't be counted"));
-        let mut observed = observed.into_iter().flatten();
-        for member in members {
-            member.on_counted(observed.next());
+impl JointMember {
+    async fn save(&self, result: Result<WorkResult, ScanError>) {
+        if let Err(error) = self.worker.save_result(result).await {
+            tracing::warn!(%error, part = self.subject.run.name, "a new worker continues the part");
         }
     }
 }

@@ -113,7 +113,7 @@ async fn replay_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V4
         start.controls.guard.require_consumers = true;
         let mut worker = start.go(&vhost);
         let paused = |what: &'static str| {
-            move |report: &crate::replay_worker::transfer::RunReport| {
+            move |report: &crate::released::broker::replay::RunReport| {
                 matches!(&report.activity, Activity::Paused(why) if why.contains(what))
             }
         };

@@ -12,12 +12,16 @@ use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
-use redrive_replay::engine::{EngineOptions, ReadExtent, Setup};
+use redrive_replay::engine::{EngineOptions, ReadExtent};
+use redrive_replay::evidence::Evidence;
 use redrive_replay::exits::ExitKind;
 use redrive_replay::message::{HeaderValue, Message, Outgoing};
 use redrive_replay::plan::messages::{PlanChecklist, PlannedMessages};
 use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::policy::PartFacts;
+use redrive_replay::released::engine::to_run_end;
 use redrive_replay::results::returns::ReturnCriteria;
+use redrive_replay::run::{Part, PartState, Run};
 use redrive_replay::selection::classifier::MessageClassifier;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::settings::{
@@ -28,14 +32,16 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::brokers::interface::{BrokerError, Transfer};
+use crate::brokers::interface::{BrokerError, ScanError, Transfer};
 use crate::brokers::rabbitmq::amqp;
 use crate::internal_tests::rabbitmq::client::{broker, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK};
 use crate::internal_tests::rabbitmq::support::{PATIENCE, Version, Vhost, eventually, guard};
+use crate::released::broker::replay::RunReport;
+use crate::replay_worker::clock;
 use crate::replay_worker::transfer::{
-    AuditedFields, JournalError, MovedMessage, ReturnTracker, RunReport, SharedChecklist, TransferJournal,
-    TransferPart, TransferRun, TransferSteering,
+    AuditedFields, JournalError, MovedMessage, ReturnTracker, RunSteering, RunTransfer, SharedChecklist,
+    TransferJournal, TransferPart, drive,
 };
 
 /// The replay's name in the header `header::REQUEST`.
@@ -209,15 +215,10 @@ impl Start {
         let (controls, ordered) = watch::channel(self.controls.clone());
         let (reports, reported) = watch::channel(RunReport::default());
         let stop = CancellationToken::new();
-        let steering = TransferSteering {
-            controls: ordered,
-            test_requests: Arc::default(),
-            stop: stop.clone(),
-            reports,
-        };
+        let steering = RunSteering { controls: ordered, test_requests: Arc::default(), stop: stop.clone() };
         let task = tokio::spawn(async move {
             let transfer = broker.prepare_transfer(&settings).await.unwrap();
-            self.into_run(transfer, Box::new(classifier)).run(steering).await
+            self.run(transfer, Box::new(classifier), steering, reports).await
         });
         Worker { controls, reports: reported, stop, task, memory }
     }
@@ -234,11 +235,13 @@ impl Start {
     }
 
     /// The consumer timeout remains the test's, so that the broker's own timeout can be provoked.
-    fn into_run(
+    async fn run(
         mut self,
         transfer: Arc<dyn Transfer>,
         classifier: Box<dyn MessageClassifier>,
-    ) -> TransferRun {
+        steering: RunSteering,
+        reports: watch::Sender<RunReport>,
+    ) -> Result<RunEnd, BrokerError> {
         self.limits.resources.channels = transfer.facts().channels;
         let queues = transfer.facts().queues.clone();
         let criteria = ReturnCriteria {
@@ -248,28 +251,37 @@ impl Start {
             may_drop_headers: false,
             earlier_records: None,
         };
+        let planned = self.planned.as_ref().map(|planned| planned.count());
         let checklist = self.planned.map(|planned| PlanChecklist::new(&planned, self.limits.messages, &[]));
         let extent = if checklist.is_some() { ReadExtent::WholeQueue } else { ReadExtent::AtStart };
         let returns =
             ReturnTracker::new(criteria, self.limits.scan, SettingNames::Fields, BrokerWords::COMMON);
-        TransferRun {
+        let facts =
+            PartFacts { planned, reaches_consumers: true, needs_permit: true, ..PartFacts::default() };
+        let part = Part::new(
+            facts,
+            Evidence::default(),
+            PartState { checkpoint: self.memory.last(), ..PartState::default() },
+        );
+        let options = EngineOptions { extent, planned, ..EngineOptions::default() };
+        let run = Run::new(vec![part], options, self.limits, self.controls, clock::since_epoch());
+        let transfer = RunTransfer {
             parts: vec![TransferPart::new(
-                transfer.clone(),
+                transfer,
                 classifier,
                 returns,
                 checklist.map(SharedChecklist::new),
+                Vec::new(),
             )],
-            check: transfer,
             queue: DLQ.to_owned(),
-            setup: Setup {
-                limits: self.limits,
-                controls: self.controls,
-                checkpoint: self.memory.last(),
-                planned: None,
-            },
-            options: EngineOptions { extent, ..EngineOptions::default() },
+            takes_turns: false,
             audited: Some(AuditedFields::default()),
-            journal: Arc::new(self.memory),
+            journal: Some(&self.memory),
+        };
+        let driven = drive(run, transfer, &reports, steering).await;
+        match (to_run_end(&driven.parts[0]), driven.failure) {
+            (RunEnd::Interrupted, Some(ScanError::Broker(error))) => Err(error),
+            (end, _) => Ok(end),
         }
     }
 }

@@ -286,6 +286,9 @@ impl Client {
             let _worker = self.workers.acquire().await.unwrap();
             sleep(time / divisor).await;
             self.application.finish(message);
+            if is_failing && !scenario.has_backoff && held.is_none() && slot.lock().unwrap().is_none() {
+                self.application.broker.report_late_failure(WORK_QUEUE);
+            }
             match held {
                 Some(held) if scenario.has_offsets() => *slot.lock().unwrap() = Some(held),
                 Some(held) => self.acknowledge(&held),

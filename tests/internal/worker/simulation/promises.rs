@@ -9,16 +9,19 @@ use super::replay::SimulatedReplay;
 use super::scenario::{Disturbance, Evidence, Failures, Mode, OtherMessages, Scenario, TargetLimit};
 use crate::internal_tests::harness::WORK_QUEUE;
 use crate::resources::conditions::ReplayReason;
+use crate::resources::{CauseResult, ProgressState, ReplayProgress};
 
 const SAMPLE: i64 = 50;
 
 type Promise = (&'static str, fn(&SimulatedReplay) -> bool);
 
-const PROMISES: [Promise; 6] = [
+const PROMISES: [Promise; 8] = [
     ("a broken consumer gets at most twice the sample", broken_consumer_gets_few),
     ("a healthy consumer is not held up", healthy_consumer_is_not_held_up),
     ("the replay ends when the answer is known", ends_when_the_answer_is_known),
     ("the result says only what was seen", result_is_true),
+    ("each number of the table by cause is true", table_is_true),
+    ("every wait names its end, and only a problem is a pause", waits_are_explained),
     ("no message is lost", |run| run.lost.is_empty()),
     ("only a disturbance repeats a message", repeats_no_message),
 ];
@@ -72,6 +75,29 @@ fn result_is_true(run: &SimulatedReplay) -> bool {
     returned <= run.failed()
         && (returned == 0 || run.says(ERROR_TYPE))
         && (!run.says("none failed again") || has_all_succeeded)
+}
+
+fn table_is_true(run: &SimulatedReplay) -> bool {
+    let total = |count: fn(&CauseResult) -> i64| run.progress.causes.iter().map(count).sum::<i64>();
+    let successes: i64 = run.record.succeeded.values().sum();
+    let is_within_cause =
+        |cause: &CauseResult| cause.succeeded + cause.committed + cause.failed_again <= cause.replayed;
+    total(|cause| cause.replayed) == run.progress.replayed
+        && total(|cause| cause.succeeded) <= successes
+        && total(|cause| cause.failed_again) <= run.failed()
+        && run.progress.causes.iter().all(is_within_cause)
+}
+
+fn waits_are_explained(run: &SimulatedReplay) -> bool {
+    run.history.iter().filter(|progress| progress.outcome.is_none()).all(|progress: &ReplayProgress| {
+        let Some(why) = &progress.message else { return progress.state != Some(ProgressState::Paused) };
+        let is_ordinary = why.starts_with("waiting for the result");
+        // A part that waits for its turn follows the other parts, each of which has an end.
+        let has_end = why.ends_with("are replayed first")
+            || why.contains(" at the latest")
+            || progress.next_test.is_some();
+        has_end && !(is_ordinary && progress.state == Some(ProgressState::Paused))
+    })
 }
 
 fn repeats_no_message(run: &SimulatedReplay) -> bool {

@@ -72,6 +72,9 @@ impl fmt::Display for SimulatedReplay {
             out,
             "  {moved} moved, {succeeded} succeeded, {failed} failed, took {took}s, idled {idled}s"
         )?;
+        let waits =
+            BTreeSet::from_iter(self.history.iter().filter_map(|progress| progress.message.as_deref()));
+        writeln!(out, "  {:?}", Vec::from_iter(waits.iter().take(8)))?;
         write!(out, "  {}: {}", self.outcome.result, self.outcome.message)
     }
 }

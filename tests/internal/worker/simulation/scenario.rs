@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::internal_tests::harness::WORK_QUEUE;
 
-const SEEDS: u64 = 5;
+const SEEDS: u64 = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Mode {

@@ -5,9 +5,12 @@ use std::collections::{BTreeSet, VecDeque};
 use super::*;
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
 use crate::engine::{
-    Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, Setup, Tag, TargetObservation,
+    DeliveredMessage, EngineCommand, EngineEvent, EngineOptions, MessageAction, Tag, TargetObservation,
 };
+use crate::evidence::{ConsumerSample, Evidence};
+use crate::policy::{PartFacts, TargetReport};
 use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition};
+use crate::run::{CheckedTarget, Part, PartEnd, PartState, Run, RunCommand, RunEvent, RunObservation};
 use crate::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
 const DEAD_LETTERS: u64 = 200;
@@ -47,7 +50,7 @@ struct ExpiringRun {
     /// The target's TTL in seconds from 3 seconds after the second half has begun.
     later_ttl: u64,
     second_half_began: Option<Duration>,
-    engine: Engine,
+    engine: Run,
     monitor: TargetMonitor,
     now: Duration,
     dead_letters: BTreeSet<u64>,
@@ -60,7 +63,6 @@ struct ExpiringRun {
     consumers: u64,
     counters: QueueStatistics,
     reported_handled: u64,
-    progress: ConsumerProgress,
     taken: BTreeSet<u64>,
     handled: BTreeSet<u64>,
     end: Option<RunEnd>,
@@ -70,7 +72,7 @@ fn sample(target: QueuePosition) -> ProgressSample {
     ProgressSample { target, retry_queues: Vec::new() }
 }
 
-fn start_engine() -> Engine {
+fn start_engine() -> Run {
     let controls = ReplayControls {
         pace: RunPace { per_second: 100, batch: 100, pause: Duration::ZERO, ramp: None, window: 100 },
         guard: RunGuard {
@@ -94,8 +96,12 @@ fn start_engine() -> Engine {
         unselected: 0,
         resources: Default::default(),
     };
-    let options = EngineOptions { needs_permit: true, ..EngineOptions::default() };
-    Engine::start(Setup { controls, limits, planned: None, checkpoint: None }, options, Duration::ZERO)
+    let facts =
+        PartFacts { needs_permit: true, reaches_consumers: true, is_observed: true, ..PartFacts::default() };
+    let evidence =
+        Evidence::new(ConsumerProgress::new(sample(QueuePosition::empty()), FailureTime::default()));
+    let part = Part::new(facts, evidence, PartState::default());
+    Run::new(vec![part], EngineOptions::default(), limits, controls, Duration::ZERO)
 }
 
 fn with_ttl(seconds: u64) -> Replay {
@@ -124,7 +130,6 @@ impl Workload {
             reported_handled: 0,
             consumers: 1,
             counters: QueueStatistics { handled: Some(0), ..QueueStatistics::default() },
-            progress: ConsumerProgress::new(sample(QueuePosition::empty()), FailureTime::default()),
             handled: BTreeSet::new(),
             taken: BTreeSet::new(),
             end: None,
@@ -133,7 +138,7 @@ impl Workload {
             run.now += STEP;
             run.consume();
             let stops = self.hands_over && run.taken.contains(&(DEAD_LETTERS / 2));
-            let mut events = vec![if stops { EngineEvent::Stop } else { EngineEvent::Tick }];
+            let mut events = vec![if stops { RunEvent::Stop } else { RunEvent::Tick }];
             while !events.is_empty() {
                 let commands = run.engine.step(events, run.now);
                 events = commands.into_iter().flat_map(|command| run.execute(command)).collect();
@@ -173,9 +178,6 @@ impl ExpiringRun {
         if self.now.as_millis().is_multiple_of(2_000) {
             let ready = self.target.len() as u64;
             let held = u64::from(self.job.is_some());
-            let order = QueueOrder::Deliveries(Some(self.counters.delivered));
-            let position = QueuePosition { ready, held, order, ..QueuePosition::empty() };
-            self.progress.record(self.engine.run_depth().confirmed, &sample(position), self.now);
             let handled = self.counters.handled.unwrap_or_default();
             self.counters.handled_per_second =
                 (handled - std::mem::replace(&mut self.reported_handled, handled)) as f64 / 2.0;
@@ -196,30 +198,75 @@ impl ExpiringRun {
         }
     }
 
-    fn check_target(&mut self) -> TargetObservation {
+    fn position(&self) -> QueuePosition {
+        let order = QueueOrder::Deliveries(Some(self.counters.delivered));
+        QueuePosition {
+            ready: self.target.len() as u64,
+            held: self.job.is_some().into(),
+            order,
+            ..QueuePosition::empty()
+        }
+    }
+
+    fn check_target(&mut self, run: RunDepth) -> CheckedTarget {
         let depth =
             QueueDepth { ready: self.target.len() as u64, consumers: self.consumers, is_delayed: false };
         let depths = [("work".to_owned(), depth)].into();
-        let run = RunDepth { tried: self.progress.tried(), ..self.engine.run_depth() };
         let permit = self.monitor.permit(&depths, run, self.now);
-        let has_finished_all = self.progress.finished().presumed >= run.confirmed;
-        let expiry = self
-            .monitor
-            .check_expiry(&depths, run, self.now)
-            .map(|expiry| TargetExpiry { has_finished_all, ..expiry });
-        TargetObservation { expiry, ..TargetObservation::new(permit) }
+        let expiry = self.monitor.check_expiry(&depths, run, self.now);
+        let observation = Some(TargetObservation { expiry, ..TargetObservation::new(permit) });
+        CheckedTarget {
+            report: TargetReport { target: None, observation },
+            needs_progress: true,
+            ..CheckedTarget::default()
+        }
     }
 
-    fn execute(&mut self, command: EngineCommand) -> Vec<EngineEvent> {
+    fn execute(&mut self, command: RunCommand) -> Vec<RunEvent> {
+        let answer = match command {
+            RunCommand::Engine(command) => {
+                return self.transfer(command).into_iter().map(RunEvent::from).collect();
+            }
+            RunCommand::CheckQueues(number, queries) => {
+                let targets = queries.iter().map(|query| self.check_target(query.depth)).collect();
+                RunEvent::QueuesChecked { number, ready: self.ready_dead_letters, targets }
+            }
+            RunCommand::Disconnect => RunEvent::Disconnected,
+            RunCommand::Observe(RunObservation::Consumers(part)) => {
+                RunEvent::ConsumersSampled { part, sample: ConsumerSample::Read(sample(self.position())) }
+            }
+            RunCommand::Observe(RunObservation::Remaining { .. }) => {
+                RunEvent::RemainingCounted { is_complete: true, parts: vec![Default::default()] }
+            }
+            RunCommand::Observe(RunObservation::ReleasedQueue(part)) => {
+                RunEvent::ReleasedQueueCounted { part, depth: Some(self.ready_dead_letters), problem: None }
+            }
+            RunCommand::Observe(RunObservation::FinalReturns { .. }) => {
+                RunEvent::FinalReturnsCounted(Ok(vec![crate::count::Count::Complete(0)]))
+            }
+            RunCommand::End => {
+                self.end = self.engine.parts()[0].end().map(|end| match end {
+                    PartEnd::Ended(result) => RunEnd::Finished(result.outcome.clone()),
+                    PartEnd::HandedOver => RunEnd::Interrupted,
+                });
+                return Vec::new();
+            }
+            RunCommand::CountReturns(_) | RunCommand::Observe(RunObservation::Survey(_)) => {
+                panic!("unexpected: {command:?}")
+            }
+        };
+        vec![answer]
+    }
+
+    fn transfer(&mut self, command: EngineCommand) -> Vec<EngineEvent> {
         let answer = match command {
             EngineCommand::Open { .. } => EngineEvent::Opened { ready: self.dead_letters.len() as u64 },
             EngineCommand::Consume { pass, channel, .. } => {
                 self.ready_dead_letters = 0;
                 self.delivered = self.dead_letters.iter().copied().collect();
-                let read = |number| EngineEvent::Read {
-                    tag: Tag { pass, channel, number },
-                    bytes: 1,
-                    decision: MessageAction::Publish { over_limit: false },
+                let action = MessageAction::Publish { over_limit: false };
+                let read = |number| {
+                    EngineEvent::Read(DeliveredMessage::new(Tag { pass, channel, number }, 1, action.clone()))
                 };
                 return (1..=self.delivered.len() as u64).map(read).collect();
             }
@@ -232,20 +279,10 @@ impl ExpiringRun {
                 self.dead_letters.retain(|id| !self.delivered[first..number as usize].contains(id));
                 return Vec::new();
             }
-            EngineCommand::CheckQueues(number) => {
-                let observation = self.check_target();
-                self.engine.observe_target(observation);
-                let ready = self.ready_dead_letters;
-                EngineEvent::QueuesChecked { number, ready, target: None }
-            }
             EngineCommand::Cancel => EngineEvent::Cancelled,
             EngineCommand::Record(number, _) => EngineEvent::Recorded(number),
             EngineCommand::Flush(number) => EngineEvent::Flushed(number),
             EngineCommand::Checkpoint(number, _) => EngineEvent::Checkpointed(number),
-            EngineCommand::End(end) => {
-                self.end = Some(end);
-                return Vec::new();
-            }
             EngineCommand::Requeue { messages, .. } => {
                 self.ready_dead_letters = messages;
                 return Vec::new();
@@ -253,7 +290,7 @@ impl ExpiringRun {
             EngineCommand::Forget(_) | EngineCommand::Unlock => {
                 return Vec::new();
             }
-            EngineCommand::CountReturns { .. } | EngineCommand::Close => panic!("unexpected: {command:?}"),
+            EngineCommand::CheckQueues(_) | EngineCommand::Close => panic!("unexpected: {command:?}"),
         };
         vec![answer]
     }

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use super::groups::GroupPosition;
 use crate::dead_letter::rewrite::header;
 use crate::message::Properties;
-use crate::results::progress::{QueueOrder, QueuePosition};
+use crate::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 
 /// Earlier copies, and further returns, are finished only by a commit.
 const MAX_COPIES_PER_PARTITION: usize = 256;
@@ -27,6 +27,8 @@ impl CopyId {
 pub struct MovedCopies {
     partitions: BTreeMap<i32, PartitionCopies>,
     returned: HashSet<CopyId>,
+    /// Whether a copy has become a dead letter after its commit.
+    has_late_failure: bool,
 }
 
 #[derive(Debug, Default)]
@@ -34,6 +36,10 @@ struct PartitionCopies {
     latest: VecDeque<(u64, Option<CopyId>)>,
     /// Any record before this offset may be another copy.
     earlier_end: u64,
+    /// The commit at the last read of the returns.
+    last_commit: u64,
+    /// The commit at the read before. The failures before it were due at the last read, unless the client commits early.
+    settled: u64,
 }
 
 impl MovedCopies {
@@ -55,8 +61,23 @@ impl MovedCopies {
         }
     }
 
+    /// Takes the position from before a complete read of the returns, after all of them were added.
+    pub fn on_returns_read(&mut self, group: &GroupPosition) {
+        for (partition, copies) in &mut self.partitions {
+            let commit = group.partitions.get(partition).filter(|position| position.has_commit);
+            copies.settled = std::mem::replace(
+                &mut copies.last_commit,
+                commit.map_or(0, |position| position.unread.start),
+            );
+        }
+    }
+
     /// A copy that is a dead letter again needs no commit.
     pub fn add_return(&mut self, id: CopyId) {
+        let is_settled = |copies: &PartitionCopies| {
+            copies.latest.iter().any(|(offset, copy)| *copy == Some(id) && *offset < copies.settled)
+        };
+        self.has_late_failure |= !self.returned.contains(&id) && self.partitions.values().any(is_settled);
         if self.returned.len() < MAX_RETURNS {
             self.returned.insert(id);
         }
@@ -66,11 +87,8 @@ impl MovedCopies {
         id.is_some_and(|id| self.returned.contains(&id))
     }
 
-    pub fn has_unfinished(&self, group: &GroupPosition) -> bool {
-        match self.to_position(group).order {
-            QueueOrder::Offsets(offsets) => offsets.values().any(|unfinished| !unfinished.is_empty()),
-            _ => false,
-        }
+    pub fn is_empty(&self) -> bool {
+        self.partitions.is_empty()
     }
 
     /// The position of the group, in which each partition ends after its last unfinished copy.
@@ -89,7 +107,9 @@ impl MovedCopies {
             unfinished += left;
         }
         let ready = group.lag.max(unfinished);
-        QueuePosition { ready, order: QueueOrder::Offsets(offsets), ..QueuePosition::default() }
+        // Nothing shows whether a client commits before its work or after it.
+        let grade = if self.has_late_failure { EvidenceGrade::Contradicted } else { EvidenceGrade::Hint };
+        QueuePosition { ready, order: QueueOrder::Offsets(offsets), grade, ..QueuePosition::default() }
     }
 }
 
@@ -155,6 +175,17 @@ mod tests {
         let shares = [(0, SharePosition { start: 10, lag })].into();
         let group = GroupPosition::of_share_group(&[(0, 0..15)].into(), &shares);
         assert_eq!(count_finished(&copies(), &group), wanted);
+    }
+
+    #[rstest]
+    #[case::with_its_commit(0, EvidenceGrade::Hint)]
+    #[case::from_a_producer_that_does_not_wait(1, EvidenceGrade::Hint)]
+    #[case::after_its_commit(2, EvidenceGrade::Contradicted)]
+    fn late_return_contradicts_the_commits(#[case] earlier_reads: usize, #[case] wanted: EvidenceGrade) {
+        let mut copies = copies();
+        (0..earlier_reads).for_each(|_| copies.on_returns_read(&group(15, 15)));
+        copies.add_return(CopyId(12));
+        assert_eq!(copies.to_position(&group(15, 15)).grade, wanted);
     }
 
     #[test]

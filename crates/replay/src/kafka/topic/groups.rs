@@ -6,7 +6,7 @@ use std::ops::Range;
 use redrive_topology::routes::notes::list_names;
 
 use crate::kafka::names::retry_delay;
-use crate::results::progress::{QueueOrder, QueuePosition};
+use crate::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 
 /// All numbers count offsets, which include the markers of transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,7 +54,12 @@ impl From<GroupPosition> for QueuePosition {
             let Some(left) = position.count_unfinished_before(end) else { return Self::default() };
             offsets.insert(partition, end - left..end);
         }
-        Self { ready: group.lag, order: QueueOrder::Offsets(offsets), ..Self::default() }
+        Self {
+            ready: group.lag,
+            order: QueueOrder::Offsets(offsets),
+            grade: EvidenceGrade::Hint,
+            ..Self::default()
+        }
     }
 }
 

@@ -20,6 +20,10 @@ pub struct TargetSample {
     pub held: u64,
     /// Of the messages that this pace has moved.
     pub finished: FinishedMessages,
+    /// Whether the depth is the lag of a consumer group, which includes handled records until their commit.
+    pub is_lag: bool,
+    /// Whether the next round may begin although the results of earlier ones are unknown.
+    pub needs_no_evidence: bool,
 }
 
 impl TargetSample {

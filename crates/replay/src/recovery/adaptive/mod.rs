@@ -100,9 +100,7 @@ pub struct AdaptivePace {
     read_began: Duration,
     search_began: Option<Duration>,
     pub(crate) lowest_depth: Option<u64>,
-    /// `None` if the broker counts ready messages.
-    uncommitted: Option<UncommittedRecords>,
-    #[doc(hidden)]
+    uncommitted: UncommittedRecords,
     pub moved: u64,
     empty_rounds: u64,
     /// The messages of a round whose result has stayed unknown. No further round follows it.
@@ -128,32 +126,23 @@ impl AdaptivePace {
             read_began: Duration::ZERO,
             search_began: None,
             lowest_depth: None,
-            uncommitted: None,
+            uncommitted: UncommittedRecords::default(),
             moved: 0,
             empty_rounds: 0,
             unfinished: 0,
         }
     }
 
-    #[doc(hidden)]
     pub fn with_failure_time(self, failure_time: FailureTime) -> Self {
         Self { failure_time, ..self }
     }
 
-    /// Whether the depth of the target is the lag of a consumer group.
-    #[doc(hidden)]
-    pub fn with_lag(self, is_lag: bool) -> Self {
-        Self { uncommitted: is_lag.then(UncommittedRecords::default), ..self }
-    }
-
     /// Whether an earlier replay has overloaded the dependency.
-    #[doc(hidden)]
     pub fn after_overload(self, follows_overload: bool) -> Self {
         Self { follows_overload, ..self }
     }
 
     /// Stays below the harmful rate that an earlier worker has found.
-    #[doc(hidden)]
     pub fn below(mut self, harmful_rate: Option<u32>) -> Self {
         self.rate.confirmed_harm = harmful_rate;
         self
@@ -161,7 +150,6 @@ impl AdaptivePace {
 
     /// Whether further causes are tested although all tests so far have failed. Recovery treats that as an outage
     /// instead.
-    #[doc(hidden)]
     pub fn testing_every_cause(self, tests_every_cause: bool) -> Self {
         Self { tests_every_cause, ..self }
     }
@@ -184,41 +172,35 @@ impl AdaptivePace {
     }
 
     /// Adds the time of a message's last replay, even if the message is not selected. Its cause has had a turn then.
-    #[doc(hidden)]
     pub fn add_replay_time(&mut self, cause: u64, time: u64) {
         self.groups.causes.add_replay(cause, time);
     }
 
     /// The causes of the waiting messages of the last read.
-    #[doc(hidden)]
     pub fn remaining_causes(&self) -> RemainingCauses {
         self.groups.causes.remaining(self.unfinished == 0)
     }
 
     /// Adds a dead letter of the target that neither may move nor has returned.
-    #[doc(hidden)]
     pub fn add_other(&mut self) {
         self.live_failures.add();
     }
 
     /// The lowest rate that has made messages fail.
-    #[doc(hidden)]
     pub fn harmful_rate(&self) -> Option<u32> {
         self.rate.harmful()
     }
 
     /// The moved messages whose result is not known.
-    #[doc(hidden)]
     pub fn unfinished(&self) -> u64 {
         self.unfinished + self.groups.outstanding()
     }
 
     /// Ends a read, and decides the next step. `target` must be from before the read.
-    #[doc(hidden)]
     pub fn next_step(&mut self, target: TargetSample, pace: &RunPace, now: Duration) -> AdaptiveStep {
         self.lowest_depth = self.lowest_depth.into_iter().chain(target.counts.depth).min();
-        if let Some(uncommitted) = &mut self.uncommitted {
-            uncommitted.add_sample(target.counts.delivered, self.read_began);
+        if target.is_lag {
+            self.uncommitted.add_sample(target.counts.delivered, self.read_began);
         }
         // Reading takes a bounded share of the time, however deep the queue is.
         let read_time = now.saturating_sub(self.read_began);
@@ -247,7 +229,7 @@ impl AdaptivePace {
             messages: messages.iter().map(|message| message.id).collect(),
             per_second,
             max_target_depth: self.lowest_depth.unwrap_or_default()
-                + self.uncommitted.as_ref().map_or(0, |uncommitted| uncommitted.estimate)
+                + self.uncommitted.estimate
                 + u64::from(per_second).max(MAX_TESTS) / 2,
             time_limit: 2 * WINDOW * slowdown,
             is_test,
@@ -300,9 +282,10 @@ impl AdaptivePace {
         let is_overload = self.rate.is_overload(result);
         let is_behind = 2 * round.load.in_target(target.counts) > outstanding;
         let mut unfinished = Some(0);
-        if outstanding > 0 && (needs_evidence || is_behind || is_overload) {
+        if outstanding > 0 && !target.needs_no_evidence && (needs_evidence || is_behind || is_overload) {
+            let is_seen = target.counts.depth.is_some() || target.finished.certain >= self.moved;
             unfinished = count_unfinished(target.finished, self.moved, outstanding)
-                .filter(|_| target.counts.depth.is_some() && waited >= STATISTICS_DELAY)
+                .filter(|_| is_seen && waited >= STATISTICS_DELAY)
                 .filter(|count| !self.groups.needs_results(*count));
         }
         match unfinished {

@@ -63,7 +63,11 @@ impl TestQueue {
             let target = TargetCounts { depth: Some(in_target), ready: in_target, delivered: 0 };
             let certain = moved.len() as u64 - in_target;
             let finished = FinishedMessages { certain, presumed: certain };
-            match pace.next_step(TargetSample { counts: target, held: 0, finished }, &LIMIT, now) {
+            match pace.next_step(
+                TargetSample { counts: target, held: 0, finished, is_lag: false, needs_no_evidence: false },
+                &LIMIT,
+                now,
+            ) {
                 AdaptiveStep::Wait(time) => now += time,
                 AdaptiveStep::Move(round) => {
                     for mut message in self.messages.extract_if(.., |one| round.messages.contains(&one.id)) {
@@ -204,7 +208,11 @@ fn unfinished_test_messages_are_no_failures(
         let counts = TargetCounts { depth: Some(in_target), ready: 0, delivered: 0 };
         let certain = pace.moved - in_target;
         let finished = FinishedMessages { certain, presumed: certain };
-        match pace.next_step(TargetSample { counts, held: 0, finished }, &LIMIT, now) {
+        match pace.next_step(
+            TargetSample { counts, held: 0, finished, is_lag: false, needs_no_evidence: false },
+            &LIMIT,
+            now,
+        ) {
             AdaptiveStep::Wait(time) => now += time,
             AdaptiveStep::Move(round) => {
                 let moved = queue.messages.extract_if(.., |one| round.messages.contains(&one.id));

@@ -14,7 +14,7 @@ const MAX_COUNTER_DELAY: Duration = Duration::from_secs(15);
 pub(super) struct DeliveryCheck {
     last_depth: u64,
     /// Whether the first sample is from before the first move.
-    has_seen_start: bool,
+    pub(super) has_seen_start: bool,
     first_time: Option<Duration>,
     /// Consumers that take each message immediately leave nothing to lose, so no result waits for the counter.
     may_have_had_backlog: bool,

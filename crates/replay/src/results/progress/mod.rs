@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use self::deliveries::DeliveryCheck;
 use self::history::NumberHistory;
-pub use self::position::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
+pub use self::position::{EvidenceGrade, LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use self::queue::QueueProgress;
 pub use self::queue::{FinishedMessages, MAX_JOB_TIME};
 
@@ -92,6 +92,16 @@ impl RetryDepths {
     }
 }
 
+/// What the last sample shows of the moved messages that don't count as finished.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outlook {
+    /// One of them is still in the target.
+    Unfinished,
+    /// About as many have entered the target or its retry queues, but other messages can explain that.
+    Suspect,
+    Unknown,
+}
+
 #[derive(Debug)]
 pub struct ConsumerProgress {
     target: QueueProgress,
@@ -108,6 +118,8 @@ pub struct ConsumerProgress {
     total: NumberHistory,
     /// The part of that depth which is above the earlier depths.
     growth: NumberHistory,
+    last_growth: u64,
+    past_first_attempt: u64,
     finished: FinishedMessages,
     /// When `finished` last rose.
     finished_at: Duration,
@@ -130,8 +142,36 @@ impl ConsumerProgress {
             presumably_tried: NumberHistory::default(),
             total: NumberHistory::default(),
             growth: NumberHistory::default(),
+            last_growth: 0,
+            past_first_attempt: 0,
             finished: FinishedMessages::default(),
         }
+    }
+
+    /// For a `before` that can include the messages of an earlier worker.
+    pub fn after_earlier_moves(mut self) -> Self {
+        self.deliveries.has_seen_start = false;
+        self
+    }
+
+    pub fn has_retries(&self, sample: &ProgressSample) -> bool {
+        !sample.retry_queues.is_empty() || !self.failure_time.duration().is_zero()
+    }
+
+    /// For so many `outstanding` messages.
+    pub fn outlook(&self, outstanding: u64) -> Outlook {
+        if self.target.has_known_message || matches!(self.failure_time, FailureTime::Stated(_)) {
+            Outlook::Unfinished
+        } else if 2 * self.last_growth.max(self.retries.entered()) >= outstanding {
+            Outlook::Suspect
+        } else {
+            Outlook::Unknown
+        }
+    }
+
+    /// The messages that have left the target long enough ago for their failures to be in another queue.
+    pub fn past_first_attempt(&self) -> u64 {
+        self.past_first_attempt
     }
 
     /// Both numbers only grow. The failures among these messages had reached the DLQ before the last sample.
@@ -171,7 +211,9 @@ impl ConsumerProgress {
         self.certainly_tried.record(self.target.finished.certain, now);
         self.presumably_tried.record(self.target.finished.presumed, now);
         self.total.record(sample.target.depth() + retrying, now);
-        self.growth.record(self.target_growth(sample) + retrying.saturating_sub(self.retries.first), now);
+        self.last_growth = self.target_growth(sample) + retrying.saturating_sub(self.retries.first);
+        self.growth.record(self.last_growth, now);
+        self.past_first_attempt = self.tried_before(TRANSIT_TIME, now).presumed;
 
         let FinishedMessages { certain, presumed } = match self.failure_time {
             FailureTime::Stated(time) => self.tried_before(time + TRANSIT_TIME, now),

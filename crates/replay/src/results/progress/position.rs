@@ -13,13 +13,30 @@ pub struct QueuePosition {
     pub ready: u64,
     /// The other unfinished messages: consumers hold them, or the broker delays them.
     pub held: u64,
+    /// Those of the `held` messages that the broker delays.
+    pub delayed: u64,
+    /// How long the broker delays each new message.
+    pub delivery_delay: Duration,
     /// How old both counts can be.
     pub delay: Duration,
     pub order: QueueOrder,
+    pub grade: EvidenceGrade,
     /// Whether later messages can overtake ready ones.
     pub has_priorities: bool,
     /// The counter of all deliveries, including repeated ones. It is late, can restart, and can be missing.
     pub deliveries: Option<u64>,
+}
+
+/// What it means that a message is no longer among the unfinished ones. The grade of a run only falls.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum EvidenceGrade {
+    /// Nothing: a message has failed after it counted as finished.
+    Contradicted,
+    /// It is committed. A client that commits automatically may still work on it.
+    Hint,
+    /// Its consumer has finished it.
+    #[default]
+    Proof,
 }
 
 /// What shows that consumers have passed a message, although later ones keep the queue from emptying.

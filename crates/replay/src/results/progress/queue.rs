@@ -48,6 +48,8 @@ impl FinishedMessages {
 struct UnfinishedMessages {
     at_most: u64,
     presumed: u64,
+    /// Those that the order of the queue shows, or that no other message can stand for.
+    known: u64,
 }
 
 #[derive(Debug)]
@@ -68,6 +70,30 @@ struct MarkedEnd {
     passed: Option<Duration>,
     /// The fewest unfinished messages in front of it, and since when.
     closest: (u64, Duration),
+    /// The lowest count of each kind since its messages could be delivered.
+    lowest: Option<MessageCounts>,
+}
+
+/// The messages of a queue that shows no order.
+#[derive(Clone, Copy, Debug)]
+struct MessageCounts {
+    ready: u64,
+    in_work: u64,
+    delayed: u64,
+}
+
+impl MessageCounts {
+    fn of(position: &QueuePosition) -> Self {
+        Self { ready: position.ready, in_work: position.held - position.delayed, delayed: position.delayed }
+    }
+
+    fn min(self, other: Self) -> Self {
+        Self {
+            ready: self.ready.min(other.ready),
+            in_work: self.in_work.min(other.in_work),
+            delayed: self.delayed.min(other.delayed),
+        }
+    }
 }
 
 /// Two lower bounds for the messages that have left a queue since its first sample.
@@ -99,6 +125,8 @@ pub(super) struct QueueProgress {
     samples: QueueSamples,
     marks: VecDeque<MoveMark>,
     pub(super) finished: FinishedMessages,
+    /// Whether the last sample has shown a moved message in the queue.
+    pub(super) has_known_message: bool,
 }
 
 impl QueueProgress {
@@ -108,6 +136,7 @@ impl QueueProgress {
             samples: QueueSamples { before, has_live_traffic, failure_time, ..QueueSamples::default() },
             marks: VecDeque::new(),
             finished: FinishedMessages::default(),
+            has_known_message: false,
         }
     }
 
@@ -130,8 +159,10 @@ impl QueueProgress {
         let has_counted_all = self.marks.back().is_some_and(|mark| mark.end.is_some());
         self.samples.has_live_traffic |= has_counted_all && position.depth() > self.samples.last.depth();
         self.samples.record(position, now);
+        self.has_known_message = false;
         for mark in &mut self.marks {
             if let Some(left) = self.samples.count_unfinished(mark) {
+                self.has_known_message |= left.known > 0;
                 self.finished
                     .raise(mark.moved.saturating_sub(left.at_most), mark.moved.saturating_sub(left.presumed));
             }
@@ -167,7 +198,11 @@ impl QueueSamples {
         let age = self.now.saturating_sub(mark.time);
         if self.last.is_hidden() {
             let could_have_failed = age >= self.failure_time.max(MIN_UNSEEN_FAILURE_TIME);
-            return could_have_failed.then_some(UnfinishedMessages { at_most: u64::MAX, presumed: 0 });
+            return could_have_failed.then_some(UnfinishedMessages {
+                at_most: u64::MAX,
+                presumed: 0,
+                known: 0,
+            });
         }
         if age < self.last.delay {
             return None;
@@ -179,6 +214,7 @@ impl QueueSamples {
             deliveries: None,
             passed: None,
             closest: (u64::MAX, self.now),
+            lowest: None,
         });
         let left = match (&self.last.order, &end.position.order) {
             (QueueOrder::Offsets(current), QueueOrder::Offsets(marked)) => self.by_offsets(current, marked),
@@ -202,7 +238,7 @@ impl QueueSamples {
         if presumed < end.closest.0 {
             end.closest = (presumed, self.now);
         }
-        Some(UnfinishedMessages { at_most, presumed })
+        Some(UnfinishedMessages { at_most, presumed, known: left.known.min(presumed) })
     }
 
     /// A partition that has not grown has no moved record, however far behind it is. Its end falls when its last moved
@@ -224,7 +260,7 @@ impl QueueSamples {
                     .map_or(*end, |range| range.end.min(*end).saturating_sub(range.start));
             }
         }
-        UnfinishedMessages { at_most: left, presumed: left }
+        UnfinishedMessages { at_most: left, presumed: left, known: left }
     }
 
     fn by_sequences(&self, acknowledged: u64, delivered: u64, end: u64) -> UnfinishedMessages {
@@ -233,7 +269,7 @@ impl QueueSamples {
         // The retries of earlier messages keep the ack floor where it was.
         let is_blocked = matches!(self.before.order, QueueOrder::Sequences { acknowledged: floor, .. } if floor == acknowledged);
         let presumed = if is_blocked { undelivered + self.newly_held() } else { at_most };
-        UnfinishedMessages { at_most, presumed }
+        UnfinishedMessages { at_most, presumed, known: if is_blocked { undelivered } else { at_most } }
     }
 
     /// A message that has used up its deliveries keeps the ack floor in place until nothing is pending, which live
@@ -268,20 +304,32 @@ impl QueueSamples {
         let overtaken = if self.last.held == 0 { self.last.ready } else { self.last.held };
         // With priorities, any ready message may be a moved one too.
         let at_most = if self.has_priorities { self.last.depth() } else { in_front + overtaken };
-        UnfinishedMessages { at_most, presumed }
+        UnfinishedMessages { at_most, presumed, known: in_front }
     }
 
-    /// Live traffic hides the moved messages among others, so that only the time of a failure is left as evidence.
-    fn by_counts(&self, end: &MarkedEnd, moved: u64, age: Duration) -> UnfinishedMessages {
+    /// Live traffic hides the moved messages among others. But a failing message stays in work until its time is over,
+    /// so counts that have once been too low for the moved messages are a hint.
+    fn by_counts(&self, end: &mut MarkedEnd, moved: u64, age: Duration) -> UnfinishedMessages {
         let depth = self.last.depth();
-        if depth == self.before.depth() && self.now >= self.depth_since + self.last.delay {
-            return UnfinishedMessages { at_most: 0, presumed: 0 };
+        if age >= self.last.delay + self.last.delivery_delay {
+            let current = MessageCounts::of(&self.last);
+            end.lowest = Some(end.lowest.map_or(current, |lowest| lowest.min(current)));
         }
+        let is_as_before = depth == self.before.depth() && self.now >= self.depth_since + self.last.delay;
+        // A framework may send a failed message again, with a delay.
+        let has_none = |counts: MessageCounts| {
+            counts.ready + counts.in_work == 0 && counts.delayed <= self.before.delayed
+        };
+        let is_too_low = self.has_live_traffic && end.lowest.is_some_and(has_none);
         let is_shrinking = self.now < end.closest.1 + self.last.delay;
         let has_let_go =
             depth < self.before.depth() + moved || (self.last.held > 0 && self.newly_held() == 0);
         let is_over = self.has_live_traffic && age >= self.failure_time && !is_shrinking && has_let_go;
-        UnfinishedMessages { at_most: depth, presumed: if is_over { 0 } else { depth } }
+        UnfinishedMessages {
+            at_most: depth,
+            presumed: if is_as_before || is_too_low || is_over { 0 } else { depth },
+            known: if self.has_live_traffic { 0 } else { depth },
+        }
     }
 
     /// Whether the depth keeps falling. After an outage, earlier messages time out, and so hide the moved ones.

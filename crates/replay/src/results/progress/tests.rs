@@ -106,7 +106,7 @@ fn quiet_unordered_queue_ends_the_wait_by_its_total(
     let end = follow(failure_time, |second| {
         sample(0, others + moved_during(counted.clone(), second), QueueOrder::Unordered)
     });
-    assert_eq!(end, Some((expected, MOVED)));
+    assert_eq!(end, Some((expected, MOVED - others)), "any message in flight may be a moved one");
 }
 
 #[rstest]

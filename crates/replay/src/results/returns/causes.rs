@@ -32,14 +32,24 @@ impl ReturnCauses {
         other.counts.into_iter().for_each(|(cause, count)| self.add(cause, count));
     }
 
+    pub fn total(&self) -> u64 {
+        self.uncounted + self.counts.values().sum::<u64>()
+    }
+
+    pub fn most_frequent(&self) -> Vec<(&Cause, u64)> {
+        let mut causes = Vec::from_iter(self.counts.iter().map(|(cause, count)| (cause, *count)));
+        causes.sort_by_cached_key(|(cause, count)| (Reverse(*count), cause.id()));
+        causes.truncate(MAX_NAMED);
+        causes
+    }
+
     /// The most frequent causes as one clause. It contains no error text, so that a status may show it.
     pub fn describe(&self) -> Option<String> {
-        let mut causes = Vec::from_iter(&self.counts);
-        causes.sort_by_cached_key(|(cause, count)| (Reverse(**count), cause.id()));
-        let mut parts = Vec::from_iter(causes.iter().take(MAX_NAMED).map(|(cause, count)| {
+        let named = self.most_frequent();
+        let mut parts = Vec::from_iter(named.iter().map(|(cause, count)| {
             format!("{count} {} ({})", truncate(cause.summary(), MAX_SUMMARY), cause.id())
         }));
-        let others = self.uncounted + causes.iter().skip(MAX_NAMED).map(|(_, count)| **count).sum::<u64>();
+        let others = self.total() - named.iter().map(|(_, count)| count).sum::<u64>();
         parts.extend((others > 0).then(|| format!("{others} with other causes")));
         (!parts.is_empty()).then(|| format!("causes: {}", parts.join(", ")))
     }

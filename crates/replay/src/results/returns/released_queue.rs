@@ -21,6 +21,10 @@ impl ReleasedQueue {
         self.has_grown |= depth > last || (depth > self.left && !may_be_outdated);
     }
 
+    pub fn has_grown(&self) -> bool {
+        self.has_grown
+    }
+
     pub fn may_have_lost_returns(&self) -> bool {
         self.has_shrunk_since
     }

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use redrive_replay::engine::{Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, Setup, Tag};
+use redrive_replay::engine::{EngineOptions, MessageAction, Setup, Tag};
+use redrive_replay::released::engine::{EngineCommand, EngineEvent};
 use redrive_replay::settings::{KeptReason, Limits, ReadResources};
 
+use super::adapter::ModelRun;
 use super::properties::{controls, unlimited};
 
 const WINDOW: u32 = 10;
@@ -23,7 +25,7 @@ fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u6
         checkpoint: None,
         planned: None,
     };
-    let mut engine = Engine::start(setup, EngineOptions::default(), Duration::ZERO);
+    let mut engine = ModelRun::new(setup, EngineOptions::default(), false, Duration::ZERO);
     let mut commands = engine.step([EngineEvent::Tick], Duration::ZERO);
     commands.extend(engine.step([EngineEvent::Opened { ready: messages }], Duration::ZERO));
     let mut credits = Vec::new();

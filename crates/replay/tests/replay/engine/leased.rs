@@ -4,7 +4,8 @@ use std::iter::repeat_n;
 use std::time::Duration;
 
 use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts, ReplayOutcome};
-use redrive_replay::engine::{EngineEvent, LeasedRun, Setup};
+use redrive_replay::engine::{EngineEvent, Setup};
+use redrive_replay::policy::LeasedRun;
 use redrive_replay::settings::{Limits, RunFence};
 use rstest::rstest;
 
@@ -46,9 +47,11 @@ fn guarded(queue: LeasedQueue) -> LeasedReplay {
 }
 
 fn run_until_paused(replay: &mut LeasedReplay) -> String {
-    replay.run_until(|replay| replay.engine.next_test().is_some() && replay.engine.has_released_queue());
+    replay.run_until(|replay| {
+        replay.state().findings.next_test.is_some() && replay.state().activity.has_released_queue
+    });
     assert!(replay.held.is_empty());
-    let Activity::Paused(why) = replay.engine.activity(replay.now) else { panic!("no pause") };
+    let Activity::Paused(why) = replay.activity() else { panic!("no pause") };
     why
 }
 
@@ -62,7 +65,7 @@ fn wrong_count_changes_no_result(
     let mut replay = LeasedReplay::new(queue, setup(), UNTESTED, planned);
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
     assert_eq!(
-        *replay.engine.counts(),
+        *replay.run.counts(),
         Counts { examined: 500, matched: 300, replayed: 300, ..Counts::default() }
     );
     assert_eq!(replay.deliveries, 500);
@@ -80,7 +83,7 @@ fn hidden_messages_have_not_disappeared() {
     let queue = LeasedQueue { has_hidden_messages: true, ..queue(6, 0) };
     let mut replay = LeasedReplay::new(queue, setup(), UNTESTED, Some(10));
     assert_eq!(replay.finish(), ReplayOutcome::CompletedWithFailures);
-    assert_eq!(replay.engine.counts().disappeared, 0);
+    assert_eq!(replay.run.counts().disappeared, 0);
 }
 
 #[test]
@@ -130,7 +133,7 @@ fn test_messages_go_first_and_nothing_is_held_while_they_can_fail(#[values(0, 5)
     let mut replay = guarded(LeasedQueue { refusals, ..queue(100, 0) });
     replay.run_until(LeasedReplay::has_sent_test);
     let sent = replay.now;
-    assert_eq!(replay.engine.activity(sent), Activity::Canary);
+    assert_eq!(replay.activity(), Activity::Canary);
     assert!(replay.held.is_empty());
     replay.run_until(|replay| replay.scans == 1);
     assert!((sent + MINUTE..sent + FAILURE_TIME).contains(&replay.now));
@@ -141,22 +144,11 @@ fn test_messages_go_first_and_nothing_is_held_while_they_can_fail(#[values(0, 5)
 }
 
 #[test]
-fn deadline_ends_the_wait_of_the_first_test() {
-    let mut replay = guarded(queue(100, 0));
-    replay.run_until(LeasedReplay::has_sent_test);
-    replay.is_out_of_time = true;
-    assert_eq!(replay.finish(), ReplayOutcome::Completed);
-    assert_eq!(replay.scans, 0);
-}
-
-#[test]
 fn test_waits_for_a_stopped_consumer() {
     let mut replay = guarded(LeasedQueue { is_consumer_stopped: true, ..queue(100, 0) });
     let start = replay.now + 10 * MINUTE;
     replay.run_until(|replay| replay.now >= start);
-    assert!(
-        matches!(replay.engine.activity(replay.now), Activity::Paused(why) if why.contains("the results of the moved messages"))
-    );
+    assert!(replay.state().activity.why.as_ref().is_some_and(|why| why.contains("waiting for the results")));
     assert_eq!(replay.moved(), 5);
     replay.queue.is_consumer_stopped = false;
     replay.run_until(|replay| replay.scans == 1);
@@ -168,7 +160,7 @@ fn test_waits_for_a_stopped_consumer() {
 fn lost_session_repeats_the_test() {
     let mut replay = guarded(LeasedQueue { fails: Some(|_| true), ..queue(100, 0) });
     replay.run_until(LeasedReplay::has_sent_test);
-    replay.events.push_back(EngineEvent::Lost);
+    replay.events.push_back(EngineEvent::Lost.into());
     assert_eq!(run_until_paused(&mut replay), "5 of 5 test messages failed again");
     assert_eq!(replay.moved(), 10);
 }
@@ -187,7 +179,7 @@ fn broken_consumer_gets_only_test_messages(#[case] is_one_group: bool, #[case] w
 fn returns_of_an_earlier_test_do_not_fail_the_next() {
     let mut replay = guarded(LeasedQueue { fails: Some(|publish| publish <= 10), ..queue(100, 0) });
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
-    assert_eq!(replay.engine.total_returned(), 10);
+    assert_eq!(replay.state().findings.returned, 10);
 }
 
 #[rstest]

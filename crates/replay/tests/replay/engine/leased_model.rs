@@ -3,12 +3,22 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
+use redrive_replay::count::Count;
+use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
 use redrive_replay::engine::{
-    ConsumerEvidence, DrainedRead, Engine, EngineCommand, EngineEvent, EngineOptions, LeasedRun,
-    MessageAction, ReadExtent, ReturnCount, Setup, Tag, TargetObservation, TargetQueueState,
+    DeliveredMessage, DrainedRead, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent,
+    Setup, Tag, TargetObservation, TargetQueueState,
 };
+use redrive_replay::evidence::{ConsumerSample, Evidence};
 use redrive_replay::exits::TargetPermit;
+use redrive_replay::policy::{LeasedRun, PartFacts, TargetReport};
+use redrive_replay::released::engine::{to_activity, to_run_end};
+use redrive_replay::results::progress::{
+    ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition,
+};
+use redrive_replay::run::{
+    CheckedTarget, CountedReturns, Part, PartState, Run, RunCommand, RunEvent, RunObservation,
+};
 use redrive_replay::selection::message_groups::GroupKey;
 use redrive_replay::settings::KeptReason;
 
@@ -41,16 +51,17 @@ pub(super) struct LeasedQueue {
 }
 
 pub(super) struct LeasedReplay {
-    pub(super) engine: Engine,
+    pub(super) run: Run,
     pub(super) queue: LeasedQueue,
     pub(super) now: Duration,
     pub(super) held: BTreeMap<Tag, DeadLetter>,
-    pub(super) events: VecDeque<EngineEvent>,
+    pub(super) events: VecDeque<RunEvent>,
     pub(super) deliveries: u64,
     pub(super) scans: u64,
-    pub(super) is_out_of_time: bool,
-    /// When the consumer has last had unfinished messages.
-    last_busy: Duration,
+    /// The unfinished messages of the target at each time.
+    unfinished: BTreeMap<Duration, u64>,
+    /// The publishes that the consumer has taken.
+    taken: u64,
     publishes: u64,
     /// The last tag and the prefetch.
     consumer: Option<(Tag, u16)>,
@@ -64,19 +75,36 @@ pub(super) struct LeasedReplay {
 impl LeasedReplay {
     pub(super) fn new(queue: LeasedQueue, setup: Setup, run: LeasedRun, planned: Option<u64>) -> Self {
         let now = Duration::from_secs(1_800_000_000);
-        let options =
-            EngineOptions { extent: ReadExtent::UntilDrained(run), planned, ..EngineOptions::default() };
+        let Setup { limits, controls, checkpoint, planned: depth_at_plan } = setup;
+        let options = EngineOptions {
+            extent: ReadExtent::UntilDrained,
+            planned,
+            depth_at_plan,
+            ..EngineOptions::default()
+        };
+        let facts = PartFacts {
+            total: queue.visible.len() as u64,
+            planned,
+            depth_at_plan,
+            reaches_consumers: true,
+            is_observed: true,
+            leased: Some(run),
+            ..PartFacts::default()
+        };
+        let evidence =
+            Evidence::new(ConsumerProgress::new(to_sample(0, 0, queue.count_delay), FailureTime::default()));
+        let part = Part::new(facts, evidence, PartState { checkpoint, ..PartState::default() });
         Self {
-            engine: Engine::start(setup, options, now),
+            run: Run::new(vec![part], options, limits, controls, now),
             depths: [(Duration::ZERO, queue.visible.len() as u64)].into(),
             queue,
             now,
             held: BTreeMap::new(),
-            events: [EngineEvent::Tick].into(),
+            events: [RunEvent::Tick].into(),
             deliveries: 0,
             scans: 0,
-            is_out_of_time: false,
-            last_busy: now,
+            unfinished: [(Duration::ZERO, 0)].into(),
+            taken: 0,
             publishes: 0,
             consumer: None,
             acks: 0,
@@ -87,7 +115,15 @@ impl LeasedReplay {
     }
 
     pub(super) fn moved(&self) -> u64 {
-        self.engine.counts().replayed
+        self.run.counts().replayed
+    }
+
+    pub(super) fn state(&self) -> &PartState {
+        self.run.parts()[0].state()
+    }
+
+    pub(super) fn activity(&self) -> Activity {
+        to_activity(&self.state().activity)
     }
 
     pub(super) fn finish(&mut self) -> ReplayOutcome {
@@ -101,16 +137,17 @@ impl LeasedReplay {
         while !is_reached(self) {
             assert_eq!(self.end, None);
             let event = self.events.pop_front().or_else(|| self.poll()).unwrap_or_else(|| self.wait());
-            for command in self.engine.step([event], self.now) {
+            for command in self.run.step([event], self.now) {
                 let answer = self.answer(command);
                 self.events.extend(answer);
             }
+            self.consume();
             self.depths.insert(self.now, (self.queue.visible.len() + self.held.len()) as u64);
         }
     }
 
-    fn wait(&mut self) -> EngineEvent {
-        self.now = self.engine.wake().unwrap().min(self.now + Duration::from_secs(1));
+    fn wait(&mut self) -> RunEvent {
+        self.now = self.run.wake().unwrap().min(self.now + Duration::from_secs(1));
         while let Some(&(time, publish)) = self.failing.front()
             && time <= self.now
         {
@@ -118,14 +155,14 @@ impl LeasedReplay {
             let position = if self.queue.delivers_returns_first { 0 } else { self.queue.visible.len() };
             self.queue.visible.insert(position, DeadLetter::ReturnOf(publish));
         }
-        EngineEvent::Tick
+        RunEvent::Tick
     }
 
     fn reach(&self) -> usize {
         if self.queue.is_one_group { 10 } else { usize::MAX }
     }
 
-    fn poll(&mut self) -> Option<EngineEvent> {
+    fn poll(&mut self) -> Option<RunEvent> {
         let (last, prefetch) = self.consumer?;
         if self.held.range(Tag { number: 0, ..last }..).count() >= prefetch.into() {
             return None;
@@ -135,23 +172,25 @@ impl LeasedReplay {
                 after_acks: self.queue.is_one_group.then_some(self.acks),
                 is_complete: !self.queue.has_hidden_messages,
             };
-            self.engine.observe_drained(read);
-            return (self.drained.replace(read) != Some(read)).then_some(EngineEvent::Tick);
+            return (self.drained.replace(read) != Some(read)).then(|| EngineEvent::Drained(read).into());
         }
         let letter = self.queue.visible.pop_front()?;
         let tag = Tag { number: last.number + 1, ..last };
         self.consumer = Some((tag, prefetch));
         self.held.insert(tag, letter);
         self.deliveries += 1;
-        self.engine.observe_returns(publish_of(letter));
-        if let DeadLetter::InGroup(group) = letter {
-            self.engine.observe_group(tag, Some(GroupKey::of_name(&group.to_string())));
-        }
+        self.events.extend(publish_of(letter).map(|publish| RunEvent::ReturnsSeen(vec![publish])));
+        let group = match letter {
+            DeadLetter::InGroup(group) => Some(GroupKey::of_name(&group.to_string())),
+            _ => None,
+        };
         let decision = match letter {
             DeadLetter::Selected | DeadLetter::InGroup(_) => MessageAction::Publish { over_limit: false },
             _ => MessageAction::Leave { why: KeptReason::NotSelected, name: None },
         };
-        Some(EngineEvent::Read { tag, bytes: 100, decision })
+        Some(
+            EngineEvent::Read(DeliveredMessage { group, ..DeliveredMessage::new(tag, 100, decision) }).into(),
+        )
     }
 
     fn count(&self) -> u64 {
@@ -162,7 +201,6 @@ impl LeasedReplay {
 
     fn publish(&mut self, tag: Tag) -> EngineEvent {
         self.publishes += 1;
-        self.last_busy = self.now;
         if self.publishes <= self.queue.refusals {
             return EngineEvent::Refused(tag);
         }
@@ -172,34 +210,78 @@ impl LeasedReplay {
         EngineEvent::Confirmed(tag)
     }
 
-    fn observe_consumer(&mut self) {
-        if self.queue.is_consumer_stopped || !self.failing.is_empty() {
-            self.last_busy = self.now;
+    fn consume(&mut self) {
+        let arrived = self.publishes.saturating_sub(self.queue.refusals);
+        if !self.queue.is_consumer_stopped {
+            self.taken = arrived;
         }
-        let finished = if self.now > self.last_busy + self.queue.count_delay { self.moved() } else { 0 };
-        let consumers =
-            Some(ConsumerEvidence { finished, arrived_elsewhere: 0, is_out_of_time: self.is_out_of_time });
-        self.engine.observe_target(TargetObservation {
-            consumers,
-            ..TargetObservation::new(TargetPermit::Allows(u64::MAX))
-        });
+        self.unfinished.insert(self.now, arrived - self.taken + self.failing.len() as u64);
+    }
+
+    fn sample_consumer(&self) -> ProgressSample {
+        let delay = self.queue.count_delay;
+        let (_, &late) = self.unfinished.range(..=self.now - delay).next_back().unwrap();
+        if self.queue.is_consumer_stopped { to_sample(late, 0, delay) } else { to_sample(0, late, delay) }
     }
 
     pub(super) fn has_sent_test(&self) -> bool {
         self.moved() > 0 && self.held.is_empty() && self.events.is_empty()
     }
 
-    fn scan(&mut self) -> ReturnCount {
+    fn scan(&mut self) -> RunEvent {
         assert!(self.held.is_empty());
         self.scans += 1;
         let found =
             Vec::from_iter(self.queue.visible.iter().take(self.reach()).copied().filter_map(publish_of));
-        let count = ReturnCount::Returned(found.len() as u64);
-        self.engine.observe_returns(found);
-        if self.queue.visible.len() > self.reach() { ReturnCount::TooMany } else { count }
+        let is_complete = self.queue.visible.len() <= self.reach();
+        let returned = if is_complete {
+            Count::Complete(found.len() as u64)
+        } else {
+            Count::unknown("a group hides them")
+        };
+        self.events.push_back(RunEvent::ReturnsSeen(found));
+        RunEvent::ReturnsCounted(Some(vec![CountedReturns { returned, suspected: 0 }]))
     }
 
-    fn answer(&mut self, command: EngineCommand) -> Option<EngineEvent> {
+    fn check_queues(&self) -> CheckedTarget {
+        let ready = if self.queue.is_consumer_stopped { self.publishes } else { 0 };
+        let report = TargetReport {
+            target: Some(TargetQueueState { ready, consumers: 0 }),
+            observation: Some(TargetObservation::new(TargetPermit::Allows(u64::MAX))),
+        };
+        CheckedTarget { report, ..CheckedTarget::default() }
+    }
+
+    fn answer(&mut self, command: RunCommand) -> Option<RunEvent> {
+        Some(match command {
+            RunCommand::Engine(command) => self.answer_engine(command)?.into(),
+            RunCommand::CheckQueues(number, _) => {
+                RunEvent::QueuesChecked { number, ready: self.count(), targets: vec![self.check_queues()] }
+            }
+            RunCommand::CountReturns(_) => self.scan(),
+            RunCommand::Disconnect => RunEvent::Disconnected,
+            RunCommand::Observe(RunObservation::Consumers(part)) => {
+                RunEvent::ConsumersSampled { part, sample: ConsumerSample::Read(self.sample_consumer()) }
+            }
+            RunCommand::Observe(RunObservation::Remaining { .. }) => RunEvent::RemainingCounted {
+                is_complete: !self.queue.has_hidden_messages,
+                parts: vec![Default::default()],
+            },
+            RunCommand::Observe(RunObservation::FinalReturns { .. }) => {
+                RunEvent::FinalReturnsCounted(Ok(vec![Count::Complete(0)]))
+            }
+            RunCommand::Observe(RunObservation::ReleasedQueue(part)) => {
+                RunEvent::ReleasedQueueCounted { part, depth: Some(self.count()), problem: None }
+            }
+            RunCommand::Observe(RunObservation::Survey(_)) => panic!("the run is not adaptive"),
+            RunCommand::End => {
+                self.end = Some(to_run_end(&self.run.parts()[0]));
+                return None;
+            }
+        })
+    }
+
+    fn answer_engine(&mut self, command: EngineCommand) -> Option<EngineEvent> {
         match command {
             EngineCommand::Open { .. } => {
                 self.acks = 0;
@@ -228,18 +310,8 @@ impl LeasedReplay {
             }
             EngineCommand::Flush(number) => return Some(EngineEvent::Flushed(number)),
             EngineCommand::Checkpoint(number, _) => return Some(EngineEvent::Checkpointed(number)),
-            EngineCommand::CheckQueues(number) => {
-                let ready = if self.queue.is_consumer_stopped { self.publishes } else { 0 };
-                self.observe_consumer();
-                let target = Some(TargetQueueState { ready, consumers: 0 });
-                return Some(EngineEvent::QueuesChecked { number, ready: self.count(), target });
-            }
-            EngineCommand::CountReturns { number, .. } => {
-                return Some(EngineEvent::ReturnsCounted(number, self.scan()));
-            }
             EngineCommand::Forget(_) | EngineCommand::Unlock => {}
-            EngineCommand::Close => panic!("the pass has not settled"),
-            EngineCommand::End(end) => self.end = Some(end),
+            EngineCommand::Close | EngineCommand::CheckQueues(_) => panic!("unexpected: {command:?}"),
         }
         None
     }
@@ -247,4 +319,10 @@ impl LeasedReplay {
 
 fn publish_of(letter: DeadLetter) -> Option<u64> {
     if let DeadLetter::ReturnOf(publish) = letter { Some(publish) } else { None }
+}
+
+fn to_sample(ready: u64, held: u64, delay: Duration) -> ProgressSample {
+    let target =
+        QueuePosition { ready, held, delay, order: QueueOrder::Unordered, ..QueuePosition::default() };
+    ProgressSample { target, retry_queues: Vec::new() }
 }

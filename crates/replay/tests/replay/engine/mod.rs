@@ -1,5 +1,6 @@
 //! The replay engine against a model of a broker, with events in any order.
 
+mod adapter;
 mod capacity;
 mod credit;
 mod kinds;

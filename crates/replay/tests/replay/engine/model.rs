@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use redrive_replay::engine::outcome::{Checkpoint, RunEnd};
-use redrive_replay::engine::{
-    CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Tag, TargetQueueState,
-};
+use redrive_replay::engine::{CommandNumber, MessageAction, ReturnCount, Tag, TargetQueueState};
+use redrive_replay::released::engine::{EngineCommand, EngineEvent};
 
 use super::capacity::TargetCapacity;
 use super::kinds::Kinds;

@@ -1,18 +1,19 @@
 //! Random interleavings of deliveries, confirms, nacks, returns, timeouts, disconnects, suspends, edits and crashes,
-//! with the invariants for every step and for the end. A run can have an exact plan, rounds and a limited target.
+//! with the invariants for every step and for the end. A run can have an exact plan and a limited target.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use proptest::prelude::*;
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
-use redrive_replay::engine::{Engine, EngineCommand, EngineEvent, EngineOptions, ReadExtent, Setup};
+use redrive_replay::engine::{EngineOptions, ReadExtent, Setup};
+use redrive_replay::released::engine::{EngineCommand, EngineEvent};
 use redrive_replay::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
+use super::adapter::ModelRun;
 use super::capacity::TargetCapacity;
 use super::kinds::Kinds;
 use super::model::{BYTES, Broker, LATER};
-use super::scope::ROUNDS;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Step {
@@ -43,8 +44,7 @@ pub(crate) enum Step {
 #[derive(Clone, Copy, Debug, Default)]
 struct RunVariant {
     is_exact: bool,
-    has_rounds: bool,
-    /// The room of a limited target, at the start of each round.
+    /// The room of a limited target, at the start.
     room: Option<u64>,
 }
 
@@ -52,8 +52,6 @@ impl RunVariant {
     fn to_options(self, broker: &Broker) -> EngineOptions {
         EngineOptions {
             planned: broker.scope.planned.as_ref().map(|planned| planned.len() as u64),
-            needs_permit: self.room.is_some(),
-            is_round: self.has_rounds,
             extent: if self.is_exact { ReadExtent::WholeQueue } else { ReadExtent::AtStart },
             ..EngineOptions::default()
         }
@@ -61,8 +59,8 @@ impl RunVariant {
 }
 
 fn variants() -> impl Strategy<Value = RunVariant> {
-    let parts = (prop::bool::weighted(0.4), prop::bool::weighted(0.25), prop::option::of(1u64..8));
-    parts.prop_map(|(is_exact, has_rounds, room)| RunVariant { is_exact, has_rounds, room })
+    (prop::bool::weighted(0.4), prop::option::of(1u64..8))
+        .prop_map(|(is_exact, room)| RunVariant { is_exact, room })
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
@@ -123,7 +121,7 @@ pub(crate) fn controls(per_second: u32, batch: u32, window: u32) -> ReplayContro
 /// An engine, its model broker, and the observations so far.
 pub(crate) struct Run {
     pub(crate) broker: Broker,
-    pub(crate) engine: Engine,
+    pub(crate) engine: ModelRun,
     pub(crate) now: Duration,
     pub(crate) controls: ReplayControls,
     count: u32,
@@ -172,10 +170,14 @@ impl Run {
         let selected = (0..count).filter(|id| !kinds.is_unselected(*id));
         let within_limit = selected.take(limits.messages.map_or(usize::MAX, |limit| limit as usize));
         broker.scope.planned = variant.is_exact.then(|| within_limit.collect());
-        broker.scope.round = variant.has_rounds.then_some(0);
         broker.capacity = variant.room.map(TargetCapacity::new);
         let mut run = Self {
-            engine: Engine::start(setup(&controls, &limits), variant.to_options(&broker), now),
+            engine: ModelRun::new(
+                setup(&controls, &limits),
+                variant.to_options(&broker),
+                variant.room.is_some(),
+                now,
+            ),
             broker,
             now,
             widest: controls.pace.window,
@@ -196,13 +198,17 @@ impl Run {
         if let EngineEvent::QueuesChecked { number, .. } = &event
             && let Some(capacity) = &mut self.broker.capacity
         {
-            self.engine.observe_target(capacity.answer(*number));
+            self.engine.observation = Some(capacity.answer(*number));
         }
         self.tell_all([event]);
     }
 
     fn tell_all(&mut self, events: impl IntoIterator<Item = EngineEvent>) {
         let commands = self.engine.step(events, self.now);
+        self.obey(commands);
+    }
+
+    fn obey(&mut self, commands: Vec<EngineCommand>) {
         if commands.contains(&EngineCommand::Close) {
             self.losses += 1;
         }
@@ -289,8 +295,8 @@ impl Run {
     fn revoke_permit(&mut self) {
         let Some(capacity) = &mut self.broker.capacity else { return };
         capacity.revoke();
-        self.engine.revoke_permit();
-        self.tell(EngineEvent::Tick);
+        let commands = self.engine.change_exits(self.now);
+        self.obey(commands);
     }
 
     fn disconnect(&mut self, unarrived: usize) {
@@ -311,31 +317,13 @@ impl Run {
 
     fn restart_engine(&mut self) {
         let setup = Setup { checkpoint: self.broker.durable.clone(), ..setup(&self.controls, &self.limits) };
-        self.engine = Engine::start(setup, self.variant.to_options(&self.broker), self.now);
+        self.engine = ModelRun::new(
+            setup,
+            self.variant.to_options(&self.broker),
+            self.variant.room.is_some(),
+            self.now,
+        );
         self.tell(EngineEvent::Tick);
-    }
-
-    /// Each round has new connections and a new engine, which continues from the last checkpoint.
-    fn begin_round(&mut self, round: u32) {
-        let is_saved =
-            self.broker.durable.as_ref().is_some_and(|saved| saved.counts == *self.engine.counts());
-        self.losses += u32::from(!is_saved);
-        self.broker.crash(0);
-        self.broker.scope.round = Some(round);
-        self.set_room(self.variant.room.unwrap_or_default());
-        self.restart_engine();
-    }
-
-    /// Spreads the steps over the rounds, and runs each round to its end. Returns the last outcome.
-    fn take_all(&mut self, steps: &[Step]) -> ReplayOutcome {
-        let rounds = if self.variant.has_rounds { ROUNDS } else { 1 };
-        let mut shares = steps.chunks(steps.len() / rounds as usize + 1);
-        let mut outcome = self.take_and_finish(shares.next().unwrap_or_default());
-        for round in 1..rounds {
-            self.begin_round(round);
-            outcome = self.take_and_finish(shares.next().unwrap_or_default());
-        }
-        outcome
     }
 
     fn take_and_finish(&mut self, steps: &[Step]) -> ReplayOutcome {
@@ -383,7 +371,7 @@ impl Run {
                 }
             }
         }
-        panic!("it does not end: {:?}, {:?}", self.engine.activity(self.now), self.engine.counts());
+        panic!("it does not end: {:?}, {:?}", self.engine.activity(), self.engine.counts());
     }
 }
 
@@ -425,7 +413,7 @@ proptest! {
         let mut limits = Limits { messages, scan, ..unlimited(hold) };
         limits.resources.bytes = in_memory * BYTES;
         let mut run = Run::of_variant(count, kinds, controls(per_second, batch, window), limits, variant);
-        let outcome = run.take_all(&steps);
+        let outcome = run.take_and_finish(&steps);
         let counts = run.engine.counts().clone();
         let broker = &run.broker;
 
@@ -449,9 +437,7 @@ proptest! {
             prop_assert_eq!(counts.replayed + counts.quarantined, gone);
             prop_assert!(counts.examined <= scan);
         }
-        // A later round finds the queue in the order in which the earlier ones have requeued it.
-        let reads_all = variant.is_exact || !variant.has_rounds;
-        if run.losses == 0 && messages.is_none() && scan == u64::MAX && reads_all {
+        if run.losses == 0 && messages.is_none() && scan == u64::MAX {
             let left = stays.iter().any(|id| !kinds.is_unselected(*id));
             prop_assert_eq!(outcome == ReplayOutcome::Completed, !left);
         }

@@ -14,7 +14,7 @@ const SAMPLE: u32 = 50;
 const BATCH: u32 = 10;
 
 fn pause(run: &Run) -> Option<String> {
-    match run.engine.activity(run.now) {
+    match run.engine.activity() {
         Activity::Paused(why) if why.contains("failed again, the limit") => Some(why),
         _ => None,
     }

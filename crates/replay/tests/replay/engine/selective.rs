@@ -3,16 +3,16 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use redrive_replay::engine::{
-    Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent, Setup, Tag,
-};
+use redrive_replay::engine::{EngineOptions, MessageAction, ReadExtent, Setup, Tag};
+use redrive_replay::released::engine::{EngineCommand, EngineEvent};
 use redrive_replay::settings::KeptReason;
 use rstest::rstest;
 
+use super::adapter::ModelRun;
 use super::properties::{controls, unlimited};
 
 /// Its consumers have a prefetch of 20.
-fn open(planned: u64, requeued: u64) -> Engine {
+fn open(planned: u64, requeued: u64) -> ModelRun {
     let setup =
         Setup { limits: unlimited(None), controls: controls(1_000, 10, 10), checkpoint: None, planned: None };
     let options = EngineOptions {
@@ -21,14 +21,14 @@ fn open(planned: u64, requeued: u64) -> Engine {
         requeued,
         ..EngineOptions::default()
     };
-    let mut engine = Engine::start(setup, options, Duration::ZERO);
+    let mut engine = ModelRun::new(setup, options, false, Duration::ZERO);
     engine.step([EngineEvent::Tick], Duration::ZERO);
     engine.step([EngineEvent::Opened { ready: 1_000 }], Duration::ZERO);
     engine
 }
 
 /// Every fourth message is selected.
-fn deliver(engine: &mut Engine, channel: u16, numbers: RangeInclusive<u64>) -> Vec<EngineCommand> {
+fn deliver(engine: &mut ModelRun, channel: u16, numbers: RangeInclusive<u64>) -> Vec<EngineCommand> {
     let events = numbers.map(|number| {
         let decision = match number % 4 {
             0 => MessageAction::Publish { over_limit: false },

@@ -1,6 +1,6 @@
 //! The new dead letters of any origin, across the passes of a run.
 
-use crate::engine::options::TargetObservation;
+use crate::policy::TargetReport;
 use crate::results::replay_guard::DepthCheck;
 
 #[derive(Debug, Default)]
@@ -26,11 +26,10 @@ impl DeadLetterArrivals {
         self.this_pass = self.this_pass.max(check.arrivals());
     }
 
-    pub(super) fn record_target(&mut self, target: &TargetObservation) {
-        if let Some(consumers) = target.consumers {
-            self.elsewhere = consumers.arrived_elsewhere;
-        }
-        if let Some(current) = target.uncollected {
+    /// `elsewhere` are the new dead letters outside the replayed queue.
+    pub(super) fn record_target(&mut self, report: &TargetReport, elsewhere: u64) {
+        self.elsewhere = elsewhere;
+        if let Some(current) = report.observation.as_ref().and_then(|observation| observation.uncollected) {
             let last = self.last_uncollected.replace(current).unwrap_or(current);
             self.uncollected += current.saturating_sub(last);
         }

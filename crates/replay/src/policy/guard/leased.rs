@@ -6,16 +6,13 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::{CountSubject, CountVerdict, GuardState, GuardStateMachine, WatchedTest, fails_test};
-use crate::engine::options::LeasedRun;
-use crate::engine::pass::Pass;
+use super::{FailureGuard, GuardState};
+use crate::policy::{LeasedRun, Situation};
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, FailedSample, are_too_many};
-use crate::settings::RunGuard;
 
 #[derive(Debug, Default)]
 pub(super) struct LeasedGuard {
-    pub(super) failure_time: Option<Duration>,
     /// Whether no failure has caused the current test, so that the user may skip it.
     is_precaution: bool,
     publishes: u64,
@@ -32,6 +29,14 @@ pub(super) struct LeasedGuard {
 }
 
 impl LeasedGuard {
+    pub(super) fn new(run: LeasedRun) -> Self {
+        Self { is_precaution: run.tests_first, ..Self::default() }
+    }
+
+    pub(super) fn on_failures(&mut self) {
+        self.is_precaution = false;
+    }
+
     pub(super) fn on_publish(&mut self) {
         self.publishes += 1;
     }
@@ -46,6 +51,10 @@ impl LeasedGuard {
         self.counted_acks = 0;
     }
 
+    fn unjudged_returns(&self) -> u64 {
+        self.returns.range(self.judged + 1..).count() as u64
+    }
+
     /// The highest number of returns among `sample` consecutive publishes. Returns are found late and in any order.
     fn most_returns_in(&self, sample: u32) -> u64 {
         let returns = Vec::from_iter(self.returns.range(self.judged + 1..).copied());
@@ -56,11 +65,15 @@ impl LeasedGuard {
     }
 
     /// The check with the highest depth that a late count can show without arrivals.
-    fn allow_for_delay(&mut self, check: DepthCheck, pass: &Pass, now: Duration) -> DepthCheck {
+    fn allow_for_delay(
+        &mut self,
+        check: DepthCheck,
+        Situation { pass, now, .. }: &Situation<'_>,
+    ) -> DepthCheck {
         if check.time <= pass.began + LEASED_COUNT_DELAY {
             self.depth_before = self.depth_before.max(check.ready);
         }
-        self.recent_acks.push_back((now, pass.counts.acked));
+        self.recent_acks.push_back((*now, pass.acknowledged));
         while let Some(&(time, acks)) = self.recent_acks.front()
             && time + LEASED_COUNT_DELAY < check.time
         {
@@ -72,20 +85,11 @@ impl LeasedGuard {
     }
 }
 
-impl GuardStateMachine {
-    pub(in crate::engine) fn use_leases(&mut self, run: LeasedRun, guard: &RunGuard) {
-        let LeasedRun { failure_time, tests_first } = run;
-        self.leased =
-            Some(LeasedGuard { failure_time, is_precaution: tests_first, ..LeasedGuard::default() });
-        if tests_first {
-            self.state = GuardState::Testing { unsent: guard.canary.messages.max(1) };
-        }
-    }
-
-    pub(in crate::engine) fn add_returns(&mut self, publishes: impl IntoIterator<Item = u64>) {
+impl FailureGuard {
+    pub(super) fn add_returns(&mut self, publishes: &[u64]) {
         let Some(leased) = &mut self.leased else { return };
         for publish in publishes {
-            self.total_returned += u64::from(leased.returns.insert(publish));
+            self.findings.returned += u64::from(leased.returns.insert(*publish));
         }
     }
 
@@ -93,101 +97,90 @@ impl GuardStateMachine {
         self.leased.as_ref().map_or(0, |leased| leased.most_returns_in(sample))
     }
 
+    fn returns_of_test(&self) -> u64 {
+        self.leased.as_ref().map_or(0, LeasedGuard::unjudged_returns)
+    }
+
     /// A refused message tests nothing.
-    pub(in crate::engine) fn on_refused(&mut self) {
+    pub(super) fn on_refused(&mut self) {
         if self.leased.is_some()
+            && !self.moves_groups()
             && let GuardState::Testing { unsent } = &mut self.state
         {
             *unsent += 1;
         }
     }
 
-    pub(super) fn on_failures(&mut self) {
-        self.leased.iter_mut().for_each(|leased| leased.is_precaution = false);
+    /// Whether enough messages can come back to pause the run before its waiting messages have moved.
+    pub(super) fn can_pause_for_returns(&self, situation: &Situation<'_>) -> bool {
+        let Situation { facts, controls, pass, replayed, unsettled, .. } = situation;
+        facts.leased.is_some_and(|run| run.failure_time.is_some())
+            && are_too_many(replayed + unsettled + pass.waiting, &controls.guard)
     }
 
-    pub(super) fn judge_test_by_read(
-        &mut self,
-        test: WatchedTest,
-        pass: &Pass,
-        guard: &RunGuard,
-        now: Duration,
-    ) -> Option<CountVerdict> {
-        let returned = self.most_returns_in(u32::MAX);
-        if fails_test(returned, pass, guard) {
+    pub(super) fn judge_test_by_read(&mut self, situation: &Situation<'_>) {
+        let returned = self.returns_of_test();
+        if self.fails_test(returned, situation) {
             self.is_estimate = false;
-            return self.on_test_failed(returned, pass, guard, now);
-        }
-        if !test.is_over {
-            self.state = GuardState::Watching(WatchedTest { was_counted: true, ..test });
+            self.on_test_failed(returned, situation);
+        } else if !self.test.is_over {
+            self.test.was_counted = true;
+            self.state = GuardState::Watching;
         } else if self.is_estimate {
-            self.state = GuardState::AwaitingDepth(now + LEASED_COUNT_DELAY);
+            self.state = GuardState::AwaitingDepth(situation.now + LEASED_COUNT_DELAY);
         } else {
             self.on_test_passed();
         }
-        None
     }
 
-    /// As [`Self::watch`]. Each read has a price, so only one can precede the end of a test.
-    pub(in crate::engine) fn watch_leased(
-        &mut self,
-        check: DepthCheck,
-        pass: &Pass,
-        guard: &RunGuard,
-        now: Duration,
-    ) -> Option<CountVerdict> {
-        let is_skipped = self.leased.as_ref()?.is_precaution
-            && self.evidence.is_none_or(|evidence| evidence.is_out_of_time);
+    /// Each read has a price, so only one can precede the end of a test.
+    pub(super) fn check_leased_test(&mut self, check: DepthCheck, situation: &Situation<'_>) {
+        let is_skipped =
+            self.finished.is_none() && self.leased.as_ref().is_some_and(|leased| leased.is_precaution);
         let arrived = check.arrivals();
         match self.state {
-            GuardState::Watching(test) => {
-                let is_over = self.is_test_over(test, check);
-                let seems_back = check.time >= test.until && arrived >= pass.counts.acked;
-                if is_over || (seems_back && !test.was_counted) {
-                    self.state = GuardState::counting(CountSubject::Test(WatchedTest { is_over, ..test }));
+            GuardState::Watching => {
+                self.test.is_over = self.is_test_over(check);
+                let seems_back = check.time >= self.test.until && arrived >= self.test.messages;
+                if self.test.is_over || (seems_back && !self.test.was_counted) {
+                    self.state = GuardState::CountingTest;
                 } else if is_skipped {
                     self.on_test_passed();
+                } else if self.returns_of_test() == 0 {
+                    self.grow_test(situation);
                 }
             }
             GuardState::AwaitingDepth(until) if check.time >= until => {
-                if fails_test(arrived, pass, guard) {
-                    return self.on_test_failed(arrived, pass, guard, now);
+                match self.fails_test(arrived, situation) {
+                    true => self.on_test_failed(arrived, situation),
+                    false => self.on_test_passed(),
                 }
-                self.on_test_passed();
             }
             _ => {}
         }
-        None
     }
 
-    /// As [`Self::trips`]. If the pass has received too many returns, a run without groups needs no other read.
-    pub(in crate::engine) fn trips_on_leases(
-        &mut self,
-        check: DepthCheck,
-        pass: &Pass,
-        guard: &RunGuard,
-        now: Duration,
-    ) -> bool {
-        let Some(leased) = &mut self.leased else { return false };
-        let check = leased.allow_for_delay(check, pass, now);
-        if self.state == GuardState::Open && are_too_many(self.most_returns_in(guard.sample), guard) {
-            if self.moves_groups() {
-                self.state = GuardState::CompletingGroups;
-            } else {
-                self.judge_sample_by_read(check.moved, guard, now, now);
-            }
-            return true;
+    /// If the pass has received too many returns, a run without groups needs no other read.
+    pub(super) fn check_leased_sample(&mut self, check: DepthCheck, situation: &Situation<'_>) {
+        let Some(leased) = &mut self.leased else { return };
+        let check = leased.allow_for_delay(check, situation);
+        let guard = &situation.controls.guard;
+        if self.state != GuardState::Open || !are_too_many(self.most_returns_in(guard.sample), guard) {
+            self.check_sample(check, guard);
+        } else if self.moves_groups() {
+            self.state = GuardState::CompletingGroups;
+        } else {
+            self.judge_sample_by_read(check.moved, situation.now, situation);
         }
-        self.trips(check, guard)
     }
 
     pub(super) fn judge_sample_by_read(
         &mut self,
         moved: u64,
-        guard: &RunGuard,
         next_count: Duration,
-        now: Duration,
-    ) -> Option<CountVerdict> {
+        situation: &Situation<'_>,
+    ) {
+        let guard = &situation.controls.guard;
         let failed = self.most_returns_in(guard.sample);
         let found = FailedSample { failed, size: moved.min(guard.sample.into()).max(failed) };
         let found = are_too_many(failed, guard).then_some(found);
@@ -195,7 +188,7 @@ impl GuardStateMachine {
         // The numbers of the publishes have already judged the returns that the read has found.
         let unseen = (!self.is_estimate).then_some(0);
         let estimated =
-            self.replay_guard.as_mut().and_then(|judge| judge.on_counted(unseen, guard, next_count));
-        self.on_sample_judged(found.or(estimated), guard, now)
+            self.samples.as_mut().and_then(|samples| samples.on_counted(unseen, guard, next_count));
+        self.on_sample_judged(found.or(estimated), situation);
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the messages that the next round may move, and those that have returned.
+//! Reads the queues before a round of an adaptive replay: the messages that may move, and those that have returned.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
@@ -6,29 +6,70 @@ use redrive_replay::cause::Cause;
 use redrive_replay::count::Count;
 use redrive_replay::dead_letter::failure::Failure;
 use redrive_replay::dead_letter::rewrite::{header, replays};
-use redrive_replay::engine::outcome::Checkpoint;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::header_types::read_integer;
 use redrive_replay::plan::messages::PlanChecklist;
-use redrive_replay::recovery::adaptive::{AdaptivePace, GroupKey, PacedMessage};
+use redrive_replay::policy::{SurveyItem, SurveyResult};
+use redrive_replay::recovery::adaptive::{GroupKey, PacedMessage};
 use redrive_replay::results::returns::{ReturnCounter, ReturnKey};
+use redrive_replay::run::ReturnQuery;
 use redrive_replay::selection::ExpressionError;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::settings::{MessageDecision, RunFence};
+use tokio_util::sync::CancellationToken;
 
+use super::Worker;
 use super::task::ReplayTask;
-use crate::brokers::interface::MessageVisitor;
+use crate::brokers::interface::{MessageVisitor, ScanError};
 use crate::replay_worker::clock;
+use crate::replay_worker::transfer::SurveyFindings;
 
-pub(super) struct RoundReader {
-    pub(super) pace: AdaptivePace,
-    /// The ids of the messages that go to the quarantine queue.
-    pub(super) poison: Vec<u64>,
-    /// The messages that are known to have returned, in the queues that are read.
-    pub(super) returned: Count,
-    /// Whether a message has returned without Redrive's headers.
-    pub(super) headers_dropped: bool,
+/// The findings that are passed to the run together.
+const BATCH: usize = 1_024;
+
+impl Worker {
+    /// Reads the replayed queue, and the other queues that moved messages may have returned to. `query` is `None` before
+    /// the first pass.
+    pub(super) async fn survey(
+        &self,
+        query: Option<ReturnQuery>,
+        findings: SurveyFindings,
+        stop: &CancellationToken,
+    ) -> Result<SurveyResult, ScanError> {
+        let task = &self.task;
+        let target = task.sample_load().await;
+        let mut reader = SurveyReader::new(task, query.as_ref(), findings)?;
+        let replayed = &task.plan.run.from;
+        let others = task.failure_queues().into_iter().filter(|queue| query.is_some() && queue != replayed);
+        let mut returned = Count::Complete(0);
+        for name in Vec::from_iter([replayed.clone()].into_iter().chain(others)) {
+            let queue = self.open_queue(&name, stop).await?;
+            let counter = query
+                .as_ref()
+                .map(|query| task.returns.counter(query.fence, task.earlier_messages(&name, query)));
+            reader.begin_queue(name == *replayed, counter);
+            if queue.state().is_none() {
+                queue.close().await;
+                continue;
+            }
+            let scan = queue.scan(task.plan.run.limits.scan, stop, reader).await;
+            let scan = scan.map(|scan| (task.returns.gap(&*queue, &scan.coverage), scan.visitor));
+            queue.close().await;
+            let gap;
+            (gap, reader) = scan?;
+            if let Some(counter) = reader.counter.take() {
+                returned = returned + counter.observation(gap).returned;
+            }
+        }
+        reader.flush();
+        Ok(SurveyResult { target, returned })
+    }
+}
+
+struct SurveyReader {
+    findings: SurveyFindings,
+    batch: Vec<SurveyItem>,
     classifier: ReplayClassifier,
     checklist: Option<PlanChecklist>,
     fence: RunFence,
@@ -40,25 +81,22 @@ pub(super) struct RoundReader {
     below_limit: u64,
 }
 
-impl RoundReader {
-    pub(super) fn new(
-        pace: AdaptivePace,
+impl SurveyReader {
+    fn new(
         task: &ReplayTask,
-        frame_max: u32,
-        last: Option<&Checkpoint>,
+        query: Option<&ReturnQuery>,
+        findings: SurveyFindings,
     ) -> Result<Self, ExpressionError> {
-        let first = RunFence::at(task.planned_depth(), clock::now());
-        let fence = last.map_or(first, |last| last.fence);
-        let moved = last.map_or(0, |last| last.counts.replayed + last.counts.quarantined);
+        let fence =
+            query.map_or_else(|| RunFence::at(task.planned_depth(), clock::now()), |query| query.fence);
+        let moved = query.map_or(0, |query| query.moved);
         let mut checklist = task.checklist.as_ref().map(|shared| shared.lock().clone());
         checklist.iter_mut().for_each(PlanChecklist::rewind);
-        let knows_its_messages = checklist.is_some() || task.plan.run.end_offsets.is_some();
+        let knows_its_messages = checklist.is_some() || task.plan.run.planned.end_offsets.is_some();
         Ok(Self {
-            pace,
-            poison: Vec::new(),
-            headers_dropped: false,
-            returned: Count::Complete(0),
-            classifier: task.classifier(frame_max)?,
+            findings,
+            batch: Vec::new(),
+            classifier: task.classifier(None)?,
             before_fence: if knows_its_messages { u64::MAX } else { fence.count.saturating_sub(moved) },
             below_limit: task.plan.run.limits.messages.unwrap_or(u64::MAX).saturating_sub(moved),
             checklist,
@@ -68,18 +106,27 @@ impl RoundReader {
         })
     }
 
-    /// Starts to read a queue. The replayed queue must come first.
-    pub(super) fn begin_queue(&mut self, is_replayed: bool, counter: Option<ReturnCounter>) {
+    /// The replayed queue must come first.
+    fn begin_queue(&mut self, is_replayed: bool, counter: Option<ReturnCounter>) {
         self.counter = counter;
         self.is_replayed_queue = is_replayed;
         self.before_fence *= u64::from(is_replayed);
+        if is_replayed {
+            self.add(SurveyItem::Began);
+            self.flush();
+        }
     }
 
-    /// `gap` is why the read of the queue may have missed returns.
-    pub(super) fn end_queue(&mut self, gap: Option<String>) {
-        if let Some(counter) = self.counter.take() {
-            self.returned = self.returned.clone() + counter.observation(gap).returned;
+    fn add(&mut self, item: SurveyItem) {
+        self.batch.push(item);
+        if self.batch.len() >= BATCH {
+            self.flush();
         }
+    }
+
+    /// A run that has ended needs no findings.
+    fn flush(&mut self) {
+        drop(self.findings.send(std::mem::take(&mut self.batch)));
     }
 
     fn is_planned(&mut self, message: &Message) -> bool {
@@ -117,7 +164,7 @@ impl RoundReader {
     }
 }
 
-impl MessageVisitor for RoundReader {
+impl MessageVisitor for SurveyReader {
     fn visit(&mut self, mut message: Message) {
         let is_planned = self.is_planned(&message);
         let has_returned = self.has_returned(&message);
@@ -126,13 +173,13 @@ impl MessageVisitor for RoundReader {
         if !is_planned && !has_returned && replayed_at.is_none() {
             let context = self.classifier.failure_context();
             if self.is_replayed_queue && !Failure::read(&message, context).is_foreign(context.queues) {
-                self.pace.add_other();
+                self.add(SurveyItem::Other);
             }
             return;
         }
         let mut paced = self.describe(&message);
         if let Some(time) = replayed_at {
-            self.pace.add_replay_time(paced.group.cause, time);
+            self.add(SurveyItem::LastReplay { cause: paced.group.cause, time });
         }
         match is_planned.then(|| self.classifier.classify(message, self.fence)) {
             Some(MessageDecision::Publish { over_limit, .. }) => {
@@ -140,11 +187,10 @@ impl MessageVisitor for RoundReader {
                 if let Some(changes) = self.classifier.take_edit().and_then(|edit| edit.changes) {
                     paced.return_key = ReturnKey::of(&changes.edited).0;
                 }
-                if over_limit { self.poison.push(paced.id) } else { self.pace.add_waiting(paced) }
+                self.add(if over_limit { SurveyItem::Poison(paced.id) } else { SurveyItem::Waiting(paced) });
             }
             _ if has_returned => {
-                self.headers_dropped |= replayed_at.is_none();
-                self.pace.add_return(paced);
+                self.add(SurveyItem::Returned { message: paced, has_headers: replayed_at.is_some() })
             }
             _ => {}
         }

@@ -2,9 +2,8 @@
 
 use std::collections::HashSet;
 
-use super::{CountSubject, GuardState, GuardStateMachine};
+use super::{FailureGuard, GuardState};
 use crate::selection::message_groups::GroupKey;
-use crate::settings::RunGuard;
 
 #[derive(Debug, Default)]
 pub(super) struct BegunGroups {
@@ -25,8 +24,12 @@ impl BegunGroups {
         self.has_deferred = false;
     }
 
-    fn admit(&mut self, group: GroupKey, test_messages: u32) -> bool {
-        if self.admitted < u64::from(test_messages) {
+    pub(super) fn extend(&mut self, group: Option<GroupKey>) {
+        self.groups.extend(group);
+    }
+
+    pub(super) fn admit(&mut self, group: GroupKey, test_messages: u64) -> bool {
+        if self.admitted < test_messages {
             self.groups.insert(group);
         }
         let is_admitted = self.groups.contains(&group);
@@ -36,30 +39,17 @@ impl BegunGroups {
     }
 }
 
-impl GuardStateMachine {
-    pub(in crate::engine) fn moves_groups(&self) -> bool {
+impl FailureGuard {
+    pub(super) fn moves_groups(&self) -> bool {
         !self.begun_groups.groups.is_empty()
-    }
-
-    /// Whether a selected message may move in this pass. A test takes only the groups of its first messages.
-    pub(in crate::engine) fn admit(&mut self, group: GroupKey, guard: &RunGuard) -> bool {
-        match self.state {
-            GuardState::Testing { .. } => self.begun_groups.admit(group, guard.canary.messages.max(1)),
-            GuardState::CompletingGroups => self.begun_groups.admit(group, 0),
-            _ => true,
-        }
-    }
-
-    pub(in crate::engine) fn begin_group(&mut self, group: GroupKey) {
-        self.begun_groups.groups.insert(group);
     }
 
     /// Takes the end of a read, and returns whether other groups wait for a verdict. If none does, the count at the
     /// end of the run reports the returns.
-    pub(in crate::engine) fn complete_groups(&mut self) -> bool {
+    pub(super) fn complete_groups(&mut self) -> bool {
         if self.begun_groups.has_deferred {
             self.state = match self.state {
-                GuardState::CompletingGroups => GuardState::counting(CountSubject::Sample),
+                GuardState::CompletingGroups => GuardState::CountingSample,
                 _ => GuardState::Testing { unsent: 0 },
             };
         }

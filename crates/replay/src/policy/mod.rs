@@ -1,0 +1,70 @@
+//! The rules that decide how many messages may move now, or why not and until when.
+//!
+//! No policy knows another. The run asks each of them in every step, and follows the strictest [`Permit`]. To add a rule,
+//! implement [`Policy::permit`] in a file of this folder, and add the type to [`for_part`].
+
+mod adaptive;
+mod deadline;
+mod expiry;
+mod guard;
+mod notice;
+mod permit;
+mod room;
+mod situation;
+mod survey;
+mod suspension;
+
+use std::fmt::Debug;
+
+pub(crate) use self::guard::MAX_SILENT_WAIT;
+pub(crate) use self::notice::Notice;
+pub use self::notice::TargetReport;
+pub(crate) use self::permit::{Allowance, Permit, QueueRead, Wait};
+pub(crate) use self::room::takes_messages;
+pub(crate) use self::situation::Situation;
+pub use self::situation::{AdaptiveMode, LeasedRun, PartFacts, PolicyFindings};
+pub use self::survey::{SurveyItem, SurveyResult};
+use crate::engine::DeliveredMessage;
+use crate::selection::message_groups::GroupKey;
+
+pub(crate) trait Policy: Debug + Send + Sync {
+    fn permit(&mut self, situation: &Situation<'_>) -> Permit;
+
+    fn on_notice(&mut self, _notice: &Notice<'_>, _situation: &Situation<'_>) {}
+
+    /// Whether a selected message may move in this pass.
+    fn admits(&mut self, _message: &DeliveredMessage, _situation: &Situation<'_>) -> bool {
+        true
+    }
+
+    /// Whether the admitted messages of a group that has not begun must wait for a later pass after all.
+    fn defers(&mut self, _group: GroupKey) -> bool {
+        false
+    }
+
+    /// Whether the run must go on after a pass that has reached its end.
+    fn needs_another_pass(&self) -> bool {
+        false
+    }
+
+    /// Adds what the status shows, and what the policy needs to resume in another worker.
+    fn report(&self, _findings: &mut PolicyFindings) {}
+}
+
+/// The policies of one part. Of two permits that are equally strict, the earlier one is shown.
+pub(crate) fn for_part(situation: &Situation<'_>, earlier: &PolicyFindings) -> Vec<Box<dyn Policy>> {
+    let mut policies: Vec<Box<dyn Policy>> = vec![
+        Box::new(suspension::Suspension),
+        Box::new(expiry::TargetExpiry::default()),
+        Box::new(room::TargetRoom::default()),
+        Box::new(deadline::Deadline),
+    ];
+    match &situation.facts.adaptive {
+        Some(mode) => policies.push(Box::new(adaptive::AdaptiveRounds::new(mode, situation, earlier))),
+        None if situation.facts.reaches_consumers => {
+            policies.push(Box::new(guard::FailureGuard::new(situation, earlier)))
+        }
+        None => {}
+    }
+    policies
+}

@@ -1,0 +1,259 @@
+//! After the last pass: accounts for the planned messages, waits for the consumers, and counts the returns.
+
+use std::time::Duration;
+
+use super::event::{CountUrgency, RemainingMessages, ReturnQuery, RunCommand, RunObservation};
+use super::final_wait::FinalWait;
+use super::state::{FinalCheck, PartActivity, PartEnd, PartPhase, PartResult};
+use super::{Run, Stage};
+use crate::count::Count;
+use crate::engine::outcome::{ReplayOutcome, RunEnd};
+
+/// The time between two attempts to count the returns.
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+pub(super) struct Conclusion {
+    outcome: ReplayOutcome,
+    step: ConclusionStep,
+    /// The parts whose returns are to be counted.
+    waits: Vec<FinalWait>,
+    is_cut_short: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum ConclusionStep {
+    Starting,
+    Accounting,
+    /// The count begins when all waits are over, and not before this time.
+    Waiting {
+        count_at: Duration,
+        obstacle: Option<String>,
+    },
+    Counting(Vec<usize>),
+}
+
+impl Conclusion {
+    fn new(outcome: ReplayOutcome) -> Self {
+        Self { outcome, step: ConclusionStep::Starting, waits: Vec::new(), is_cut_short: false }
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        matches!(self.step, ConclusionStep::Waiting { .. })
+    }
+}
+
+impl Run {
+    /// A worker that starts after the last move opens no pass, because another replay may have the queue by now.
+    pub(super) fn resume_conclusion(&mut self) {
+        let [part] = self.parts.as_slice() else { return };
+        let Some(counts) = part.counts().filter(|_| part.state.activity.phase == PartPhase::AwaitingResults)
+        else {
+            return;
+        };
+        self.stage =
+            Stage::Concluding(Conclusion::new(match counts.unroutable + counts.unmovable + counts.skipped {
+                0 => ReplayOutcome::Completed,
+                _ => ReplayOutcome::CompletedWithFailures,
+            }));
+    }
+
+    /// The run opens no pass, and only accounts for what earlier ones have moved.
+    pub fn ended_with(self, outcome: ReplayOutcome) -> Self {
+        Self { stage: Stage::Concluding(Conclusion::new(outcome)), ..self }
+    }
+
+    pub(super) fn on_disconnected(&mut self, now: Duration) {
+        let Stage::Disconnecting(end) = &self.stage else { return };
+        let mut end = end.clone();
+        if self.is_joint() {
+            self.divide_joint_run(self.controls.cancel, now);
+            // The parts that are left have moved all messages that their plans have seen.
+            if !self.controls.cancel && !self.is_stopping {
+                end = RunEnd::Finished(ReplayOutcome::ScanLimitReached);
+            }
+        }
+        let facts = &self.parts[0].facts;
+        match end {
+            // Messages that arrived after an exact plan don't concern it.
+            RunEnd::Finished(ReplayOutcome::ScanLimitReached)
+                if facts.planned.is_some() && !facts.exceeds_scan_limit =>
+            {
+                self.stage = Stage::Concluding(Conclusion::new(ReplayOutcome::Completed))
+            }
+            RunEnd::Finished(outcome) => self.stage = Stage::Concluding(Conclusion::new(outcome)),
+            RunEnd::Interrupted => self.end_run(None),
+        }
+    }
+
+    fn open_parts(&self) -> Vec<usize> {
+        (0..self.parts.len()).filter(|index| self.parts[*index].end.is_none()).collect()
+    }
+
+    pub(super) fn advance_conclusion(&mut self, now: Duration) {
+        let parts = self.open_parts();
+        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        match conclusion.step {
+            ConclusionStep::Starting if parts.iter().all(|index| !self.parts[*index].facts.is_observed) => {
+                self.end_with_counts(&[], Vec::new(), now)
+            }
+            ConclusionStep::Starting => {
+                conclusion.step = ConclusionStep::Accounting;
+                let is_early = !conclusion.outcome.is_at_end();
+                parts.iter().for_each(|index| self.parts[*index].show_accounting());
+                self.output.observe(RunObservation::Remaining { parts, is_early });
+            }
+            ConclusionStep::Waiting { .. } => self.wait_for_results(now),
+            ConclusionStep::Accounting | ConclusionStep::Counting(_) => {}
+        }
+    }
+
+    pub(super) fn on_remaining_counted(
+        &mut self,
+        is_complete: bool,
+        found: &[RemainingMessages],
+        now: Duration,
+    ) {
+        let parts = self.open_parts();
+        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let is_at_end = conclusion.outcome.is_at_end();
+        if is_at_end && !is_complete && self.is_stopping {
+            return self.end_run(None);
+        }
+        for (index, found) in parts.into_iter().zip(found) {
+            let part = &mut self.parts[index];
+            part.on_accounted(found);
+            conclusion.waits.extend(FinalWait::begin(index, part, found, &self.controls, now));
+        }
+        conclusion.step = ConclusionStep::Waiting { count_at: now, obstacle: None };
+        if !is_at_end {
+            self.count_returns(CountUrgency::Brief, now);
+        }
+    }
+
+    fn wait_for_results(&mut self, now: Duration) {
+        let (parts, context) = self.split(now);
+        let deadlines = Vec::from_iter(parts.iter().map(|part| part.deadline(context)));
+        let Stage::Concluding(Conclusion { waits, step, is_cut_short, .. }) = &mut self.stage else { return };
+        let ConclusionStep::Waiting { count_at, obstacle } = step else { return };
+        let mut is_over = true;
+        for wait in waits.iter_mut().filter(|wait| wait.counts_returns()) {
+            let part = &mut self.parts[wait.part];
+            let deadline = deadlines[wait.part];
+            let activity = wait.advance(part, &self.controls, deadline, &mut self.output, now);
+            is_over &= activity.is_none() && !wait.is_refreshing();
+            let for_obstacle = obstacle
+                .as_ref()
+                .map(|why| (format!("waiting to count those that failed again: {why}"), deadline));
+            if let Some((why, until)) = activity.or(for_obstacle) {
+                part.show_final_wait(&why, until, &self.controls);
+            }
+        }
+        let has_waits = waits.iter().any(FinalWait::counts_returns);
+        if has_waits && self.controls.cancel {
+            *is_cut_short = true;
+            self.count_returns(CountUrgency::Brief, now);
+        } else if has_waits && self.is_stopping {
+            self.end_run(None);
+        } else if is_over && self.output.is_due(*count_at, now) {
+            let has_time = waits.iter().all(|wait| now < deadlines[wait.part]);
+            self.count_returns(
+                if has_time { CountUrgency::CanRepeat } else { CountUrgency::LastAttempt },
+                now,
+            );
+        }
+    }
+
+    pub(super) fn on_released_queue_counted(
+        &mut self,
+        part: usize,
+        depth: Option<u64>,
+        problem: Option<String>,
+        now: Duration,
+    ) {
+        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        if let Some(wait) = conclusion.waits.iter_mut().find(|wait| wait.part == part) {
+            wait.on_refreshed(&self.parts[part], depth, problem, now);
+        }
+    }
+
+    /// The read of a leased queue takes too long for a user who waits.
+    fn count_returns(&mut self, urgency: CountUrgency, now: Duration) {
+        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let to_query = |wait: &FinalWait| {
+            let part = &self.parts[wait.part];
+            let is_read =
+                wait.counts_returns() && (urgency != CountUrgency::Brief || part.facts.leased.is_none());
+            let query = part.to_return_query(wait.part, Duration::ZERO).filter(|_| is_read)?;
+            Some(ReturnQuery { has_steady_depth: wait.has_steady_depth(), ..query })
+        };
+        let queries = Vec::from_iter(conclusion.waits.iter().filter_map(to_query));
+        if queries.is_empty() {
+            return self.end_with_counts(&[], Vec::new(), now);
+        }
+        conclusion.step = ConclusionStep::Counting(queries.iter().map(|query| query.part).collect());
+        self.output.observe(RunObservation::FinalReturns { queries, urgency });
+    }
+
+    pub(super) fn on_final_returns_counted(&mut self, counts: Result<Vec<Count>, String>, now: Duration) {
+        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let ConclusionStep::Counting(parts) = &mut conclusion.step else { return };
+        match counts {
+            Ok(counts) => {
+                let parts = std::mem::take(parts);
+                self.end_with_counts(&parts, counts, now);
+            }
+            Err(why) => {
+                conclusion.step = ConclusionStep::Waiting { count_at: now + RETRY_DELAY, obstacle: Some(why) }
+            }
+        }
+    }
+
+    /// `counts` are the returns of the `counted` parts.
+    fn end_with_counts(&mut self, counted: &[usize], counts: Vec<Count>, now: Duration) {
+        let Stage::Concluding(conclusion) = std::mem::replace(&mut self.stage, Stage::Ended) else { return };
+        let mut counts = std::collections::BTreeMap::from_iter(counted.iter().copied().zip(counts));
+        for wait in &conclusion.waits {
+            let part = &mut self.parts[wait.part];
+            let check: FinalCheck = wait.finish(part, counts.remove(&wait.part), now);
+            let is_cut_short = conclusion.is_cut_short && wait.counts_returns();
+            let outcome = conclusion.outcome.clone();
+            part.end = Some(PartEnd::Ended(PartResult { outcome, check: Some(check), is_cut_short }));
+        }
+        self.end_run(Some(conclusion.outcome));
+    }
+
+    /// Ends the parts that are still open. Without an outcome, another worker continues them.
+    fn end_run(&mut self, outcome: Option<ReplayOutcome>) {
+        for part in self.parts.iter_mut().filter(|part| part.end.is_none()) {
+            part.state.rate = 0.0;
+            part.end = Some(outcome.clone().map_or(PartEnd::HandedOver, |outcome| {
+                PartEnd::Ended(PartResult { outcome, check: None, is_cut_short: false })
+            }));
+        }
+        self.stage = Stage::Ended;
+        self.output.commands.push(RunCommand::End);
+    }
+}
+
+impl super::Part {
+    fn show_accounting(&mut self) {
+        self.state.rate = 0.0;
+        self.state.findings.next_test = None;
+        let has_unmoved = self.facts.planned > Some(self.moved()) && self.facts.leased.is_none();
+        if has_unmoved && self.state.activity.phase != PartPhase::AwaitingResults {
+            let words = self.facts.words();
+            let why =
+                format!("counting the planned {} that are still in the {}", words.messages, words.queue);
+            self.state.activity =
+                PartActivity { phase: PartPhase::Running, why: Some(why), ..PartActivity::default() };
+        }
+    }
+
+    fn on_accounted(&mut self, found: &RemainingMessages) {
+        if let Some(checkpoint) = &mut self.state.checkpoint {
+            checkpoint.counts.disappeared = found.disappeared;
+            checkpoint.counts.uncounted = found.uncounted;
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! The state of one part, from which its status is derived. Another worker resumes from it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::count::Count;
+use crate::engine::outcome::{Checkpoint, ReplayOutcome};
+use crate::policy::PolicyFindings;
+use crate::results::progress::EvidenceGrade;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct PartState {
+    /// It stays true until the next one is saved. `None` before the part has begun.
+    pub checkpoint: Option<Checkpoint>,
+    pub activity: PartActivity,
+    pub findings: PolicyFindings,
+    /// The replayed messages, by the index of their cause in the plan.
+    pub replayed_by_cause: BTreeMap<u8, u64>,
+    /// The messages that have moved because the evidence about earlier ones was missing.
+    pub moved_without_evidence: u64,
+    /// The current rate, in messages per second.
+    pub rate: f64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PartActivity {
+    pub phase: PartPhase,
+    /// What the part waits for, as a clause.
+    pub why: Option<String>,
+    /// When that wait ends at the latest. `None` if a user ends it.
+    pub until: Option<Duration>,
+    /// Whether other replays may take the queue meanwhile.
+    pub has_released_queue: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PartPhase {
+    /// The worker has not opened the queue yet.
+    #[default]
+    Connecting,
+    /// Messages move, or the part waits for its consumers.
+    Running,
+    Testing,
+    Paused,
+    /// No further message moves.
+    AwaitingResults,
+}
+
+#[derive(Clone, Debug)]
+pub enum PartEnd {
+    /// Another run continues it.
+    HandedOver,
+    Ended(PartResult),
+}
+
+#[derive(Clone, Debug)]
+pub struct PartResult {
+    pub outcome: ReplayOutcome,
+    /// `None` if no consumer has got a message.
+    pub check: Option<FinalCheck>,
+    /// Whether it was cancelled while it waited for its results.
+    pub is_cut_short: bool,
+}
+
+/// What has become of the moved messages.
+#[derive(Clone, Debug)]
+pub struct FinalCheck {
+    pub moved: u64,
+    pub returned: Count,
+    /// The moved messages that are not known to have left the target. Returns can be among them.
+    pub unfinished: u64,
+    /// What it means that the others have left it.
+    pub grade: EvidenceGrade,
+    /// Whether messages have left the target without a delivery.
+    pub has_undelivered: bool,
+    /// `None` if the run has not waited for its consumers.
+    pub waited: Option<Duration>,
+}
+
+impl FinalCheck {
+    /// The moved messages that can still fail.
+    pub fn unknown(&self) -> u64 {
+        self.unfinished.min(self.moved.saturating_sub(self.returned.at_least()))
+    }
+}

@@ -1,0 +1,64 @@
+//! The result of a replay by cause.
+
+use maud::{Markup, html};
+use redrive_replay::words::{BrokerWords, capitalized};
+
+use super::parts::{badge, number, phase_badge, split_words};
+use crate::actions::result_view::ResultView;
+use crate::resources::DlqReplay;
+use crate::resources::conditions::ReplayReason;
+
+pub(super) fn to_view(replay: &DlqReplay, words: BrokerWords) -> Option<ResultView> {
+    ResultView::of(replay, replay.summary()?, words)
+}
+
+/// A replay that has moved what succeeds and left what still fails has done its job.
+pub(super) fn result_badge<'a>(
+    result: ReplayReason,
+    parts: impl IntoIterator<Item = &'a DlqReplay>,
+) -> Markup {
+    let has_success =
+        |part| to_view(part, BrokerWords::COMMON).is_some_and(|view| view.has_finished_messages());
+    let is_partial_success = parts.into_iter().any(has_success);
+    match result {
+        ReplayReason::Stopped | ReplayReason::MessagesReturned if is_partial_success => {
+            badge("warn", &split_words(result.as_str()))
+        }
+        result => phase_badge(result),
+    }
+}
+
+pub(super) fn answer(view: Option<&ResultView>) -> Markup {
+    html! { @if let Some(view) = view { p.answer { b { (view.answer(number)) } } } }
+}
+
+pub(super) fn table(view: Option<&ResultView>) -> Markup {
+    html! {
+        @if let Some(view) = view {
+            table.result {
+                thead { tr {
+                    th { "Cause" }
+                    @for heading in ["Selected", &capitalized(view.finished_label()), "Failed again", "Not known", "Stayed"] {
+                        th.number { (heading) }
+                    }
+                } }
+                tbody { @for row in &view.rows { tr {
+                    td.rest { b { (row.summary) } @if let Some(id) = &row.id { " " code { (id) } } }
+                    td.number { (number(row.selected)) }
+                    td.number { b { (number(row.finished)) } }
+                    td.number { (number(row.failed_again)) @for error in &row.errors { small { (error.summary) } } }
+                    td.number { (number(row.unknown)) }
+                    td.number { (number(row.stayed)) @if let Some(why) = &row.why_stayed { small { (why) } } }
+                } } }
+            }
+        }
+    }
+}
+
+pub(super) fn replay_phase(replay: &DlqReplay) -> Markup {
+    match replay.phase() {
+        Some(ReplayReason::Paused) if replay.admission().is_none() => badge("warn", "Not started"),
+        Some(phase) => result_badge(phase, [replay]),
+        None => badge("plain", "Waiting for the operator"),
+    }
+}

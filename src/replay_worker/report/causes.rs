@@ -1,0 +1,70 @@
+//! The result of a replay by the causes of its plan.
+
+use std::collections::BTreeMap;
+
+use redrive_replay::results::progress::EvidenceGrade;
+use redrive_replay::results::returns::ReturnCauses;
+use redrive_replay::run::PartState;
+
+use super::verdict::Verdict;
+use crate::resources::conditions::cut;
+use crate::resources::{CauseCount, CauseResult, MAX_SUMMARY, ReplayPlan};
+
+/// The moved messages of each cause, without their results.
+pub(super) fn to_moved_causes(plan: &[CauseCount], replayed: &BTreeMap<u8, u64>) -> Vec<CauseResult> {
+    let to_result = |(index, count): (&u8, &u64)| CauseResult {
+        id: plan.get(usize::from(*index)).map(|cause| cause.id.clone()),
+        replayed: count.cast_signed(),
+        ..CauseResult::default()
+    };
+    replayed.iter().map(to_result).collect()
+}
+
+/// The inverse of [`to_moved_causes`].
+pub(super) fn to_replayed_by_cause(plan: &[CauseCount], saved: &[CauseResult]) -> BTreeMap<u8, u64> {
+    let index_of = |result: &CauseResult| plan.iter().position(|cause| Some(&cause.id) == result.id.as_ref());
+    let to_entry = |result| {
+        Some((u8::try_from(index_of(result).unwrap_or(plan.len())).ok()?, result.replayed.unsigned_abs()))
+    };
+    saved.iter().filter_map(to_entry).collect()
+}
+
+/// `returns` are the new causes of the messages that have failed again, by the index of their cause in the plan.
+///
+/// Any cause may have the messages that are unfinished, or whose earlier cause is unknown, so they count against each.
+pub(in crate::replay_worker) fn to_cause_results(
+    plan: &ReplayPlan,
+    state: &PartState,
+    verdict: &Verdict<'_>,
+    returns: &BTreeMap<u8, ReturnCauses>,
+) -> Vec<CauseResult> {
+    let check = verdict.check;
+    let mut results = to_moved_causes(&plan.causes, &state.replayed_by_cause);
+    let is_single = results.len() == 1;
+    let attributed: u64 = returns.values().map(ReturnCauses::total).sum();
+    let unattributed = if is_single { 0 } else { check.returned.at_least().saturating_sub(attributed) };
+    for (result, (index, replayed)) in results.iter_mut().zip(&state.replayed_by_cause) {
+        let errors = if is_single { Some(&verdict.causes) } else { returns.get(index) };
+        let failed =
+            if is_single { check.returned.at_least() } else { errors.map_or(0, ReturnCauses::total) };
+        let failed = failed.min(*replayed);
+        let finished = match verdict.has_seen_all_failures() {
+            true => (replayed - failed).saturating_sub(check.unknown() + unattributed).cast_signed(),
+            false => 0,
+        };
+        match check.grade {
+            EvidenceGrade::Proof => result.succeeded = finished,
+            EvidenceGrade::Hint => result.committed = finished,
+            EvidenceGrade::Contradicted => {}
+        }
+        result.failed_again = failed.cast_signed();
+        let to_count = |(cause, count): (&redrive_replay::cause::Cause, u64)| CauseCount {
+            id: cause.id(),
+            summary: cut(cause.summary(), MAX_SUMMARY),
+            count: count.cast_signed(),
+            since: None,
+        };
+        result.errors = errors.iter().flat_map(|errors| errors.most_frequent()).map(to_count).collect();
+    }
+    results
+}

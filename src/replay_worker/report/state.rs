@@ -1,0 +1,286 @@
+//! The state of a worker. Its status is derived from it, and read back only to resume.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use redrive_replay::engine::outcome::{Checkpoint, Counts};
+use redrive_replay::exits::UnverifiedExits;
+use redrive_replay::policy::PolicyFindings;
+use redrive_replay::run::{PartActivity, PartPhase, PartState};
+use redrive_replay::settings::{RunFence, from_epoch_millis, millis, to_epoch_millis};
+
+use super::causes::{to_moved_causes, to_replayed_by_cause};
+use crate::resources::conditions::{cut, shortened};
+use crate::resources::{
+    self, CauseCount, CauseResult, ProgressOutcome, ProgressState, ReplayProgress, StayedMessages, Time,
+};
+
+/// What the status needs of the plan.
+#[derive(Debug, Default)]
+pub(in crate::replay_worker) struct StatusPlan {
+    /// The number of messages to move.
+    pub(in crate::replay_worker) total: i64,
+    pub(in crate::replay_worker) causes: Vec<CauseCount>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::replay_worker) struct WorkerState {
+    pub(in crate::replay_worker) part: PartState,
+    pub(in crate::replay_worker) audit: AuditCounts,
+    /// The exits that this worker and earlier ones have seen.
+    pub(in crate::replay_worker) exits: UnverifiedExits,
+    pub(in crate::replay_worker) target_depth_before: Option<i64>,
+    pub(in crate::replay_worker) last_checkpoint: Option<Time>,
+    pub(in crate::replay_worker) conclusion: Conclusion,
+    pub(in crate::replay_worker) outcome: Option<ProgressOutcome>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::replay_worker) struct AuditCounts {
+    pub(in crate::replay_worker) audited: Option<i64>,
+    pub(in crate::replay_worker) unaudited: Option<i64>,
+    pub(in crate::replay_worker) error: Option<String>,
+}
+
+/// What the reads after the last pass have found.
+#[derive(Clone, Debug, Default)]
+pub(in crate::replay_worker) struct Conclusion {
+    pub(in crate::replay_worker) stayed: Vec<StayedMessages>,
+    /// Whether the messages that the engine knows as unroutable were rejected by their target.
+    pub(in crate::replay_worker) has_no_routes: bool,
+    /// Replaces the engine's count.
+    pub(in crate::replay_worker) disappeared: Option<Option<i64>>,
+    /// Replaces the policies' count.
+    pub(in crate::replay_worker) unfinished: Option<u64>,
+    /// Originals that are in the queue again, beyond those that the engine has counted.
+    pub(in crate::replay_worker) leftovers: u64,
+    pub(in crate::replay_worker) causes: Vec<CauseResult>,
+}
+
+impl WorkerState {
+    pub(super) fn from_status(saved: &ReplayProgress, plan: &StatusPlan) -> Self {
+        let count = |value: Option<i64>| value.unwrap_or_default().max(0).unsigned_abs();
+        let phase = match saved.state {
+            _ if saved.awaits_results() => PartPhase::AwaitingResults,
+            None => PartPhase::Connecting,
+            Some(ProgressState::Running) => PartPhase::Running,
+            Some(ProgressState::Canary) => PartPhase::Testing,
+            Some(ProgressState::Paused) => PartPhase::Paused,
+        };
+        let part = PartState {
+            checkpoint: to_checkpoint(saved),
+            activity: PartActivity {
+                phase,
+                why: saved.message.clone(),
+                until: None,
+                has_released_queue: saved.queue_released,
+            },
+            findings: PolicyFindings {
+                next_test: saved
+                    .next_test
+                    .as_ref()
+                    .map(|time| Duration::from_millis(to_epoch_millis(time.0))),
+                returned: count(saved.returned),
+                unfinished: count(saved.unfinished),
+                harmful_rate: saved.harmful_rate.map(i32::unsigned_abs),
+                has_dropped_headers: saved.headers_dropped,
+                moved_for_deadline: 0,
+            },
+            replayed_by_cause: to_replayed_by_cause(&plan.causes, &saved.causes),
+            ..PartState::default()
+        };
+        Self {
+            part,
+            audit: AuditCounts {
+                audited: saved.audited,
+                unaudited: saved.unaudited,
+                error: saved.audit_error.clone(),
+            },
+            exits: UnverifiedExits {
+                causes: saved.unverified_exits.iter().cloned().collect(),
+                dropped: saved.dropping_exit.clone(),
+            },
+            target_depth_before: saved.target_depth_before,
+            last_checkpoint: saved.last_checkpoint.clone(),
+            conclusion: Conclusion { stayed: saved.stayed_because.clone(), ..Conclusion::default() },
+            outcome: saved.outcome.clone(),
+        }
+    }
+
+    /// Without the audit records and the positions of the moved messages.
+    pub(super) fn to_status(&self, plan: &StatusPlan) -> ReplayProgress {
+        let Self { part, audit, exits, conclusion, .. } = self;
+        let positive = |count: u64| (count > 0).then(|| to_number(count));
+        let mut status = ReplayProgress {
+            returned: positive(part.findings.returned),
+            unfinished: positive(conclusion.unfinished.unwrap_or(part.findings.unfinished)),
+            harmful_rate: part.findings.harmful_rate.map(u32::cast_signed),
+            headers_dropped: part.findings.has_dropped_headers,
+            unverified_exits: exits.causes.iter().cloned().collect(),
+            dropping_exit: exits.dropped.clone(),
+            audited: audit.audited,
+            unaudited: audit.unaudited,
+            audit_error: audit.error.clone(),
+            target_depth_before: self.target_depth_before,
+            last_checkpoint: self.last_checkpoint.clone(),
+            stayed_because: conclusion.stayed.clone(),
+            causes: match conclusion.causes.is_empty() {
+                true => to_moved_causes(&plan.causes, &part.replayed_by_cause),
+                false => conclusion.causes.clone(),
+            },
+            outcome: self.outcome.clone(),
+            ..part.checkpoint.as_ref().map(from_checkpoint).unwrap_or_default()
+        };
+        status.duplicates_possible += to_number(conclusion.leftovers);
+        status.disappeared = conclusion.disappeared.unwrap_or(status.disappeared);
+        if conclusion.has_no_routes {
+            status.unmovable += std::mem::take(&mut status.unroutable);
+        }
+        status.state = match part.activity.phase {
+            PartPhase::Connecting => None,
+            PartPhase::Running | PartPhase::AwaitingResults => Some(ProgressState::Running),
+            PartPhase::Testing => Some(ProgressState::Canary),
+            PartPhase::Paused => Some(ProgressState::Paused),
+        };
+        if self.outcome.is_none() {
+            add_activity(&mut status, part, plan.total);
+        }
+        status
+    }
+}
+
+fn add_activity(status: &mut ReplayProgress, part: &PartState, total: i64) {
+    let PartActivity { phase, why, until, has_released_queue } = &part.activity;
+    status.next_test = part.findings.next_test.map(to_time);
+    // The time of the next test has a field of its own.
+    let end = until
+        .filter(|_| status.next_test.is_none())
+        .map(|time| format!("; until {} at the latest", to_time(time).0));
+    status.message = why.as_ref().map(|why| shortened(why.clone() + end.as_deref().unwrap_or_default()));
+    status.queue_released = *has_released_queue;
+    status.has_more_to_move = *has_released_queue && *phase == PartPhase::Running;
+    if part.rate > 0.05 && why.is_none() {
+        status.rate = Some(format!("{:.1}", part.rate));
+        status.eta = time_left(total - status.replayed, part.rate);
+    }
+}
+
+fn to_number(count: u64) -> i64 {
+    i64::try_from(count).unwrap_or(i64::MAX)
+}
+
+fn to_time(since_epoch: Duration) -> Time {
+    second(from_epoch_millis(millis(since_epoch)))
+}
+
+/// A time in the precision of the status. `x-death` has whole seconds too, so the same deaths stay after a fence.
+fn second(time: Timestamp) -> Time {
+    Time(Timestamp::from_second(time.as_second()).unwrap_or(time))
+}
+
+fn from_checkpoint(
+    Checkpoint { fence, counts, started, under_way, in_flight }: &Checkpoint,
+) -> ReplayProgress {
+    ReplayProgress {
+        fence: Some(resources::Fence { count: to_number(fence.count), time: second(fence.timestamp()) }),
+        started: started.map(from_epoch_millis).map(second),
+        under_way: to_number(*under_way),
+        in_flight: to_number(*in_flight),
+        examined: to_number(counts.examined),
+        matched: to_number(counts.matched),
+        replayed: to_number(counts.replayed),
+        failed: to_number(counts.unroutable.saturating_add(counts.unmovable)),
+        unroutable: to_number(counts.unroutable),
+        nacked: to_number(counts.nacked),
+        quarantined: to_number(counts.quarantined),
+        unmovable: to_number(counts.unmovable),
+        unmovable_messages: counts.unmovable_messages.iter().take(10).map(|text| cut(text, 255)).collect(),
+        skipped: to_number(counts.skipped),
+        duplicates_possible: to_number(counts.duplicates_possible),
+        beyond_fence: to_number(counts.beyond_fence),
+        uncounted: (counts.uncounted > 0).then(|| to_number(counts.uncounted)),
+        disappeared: (counts.disappeared > 0).then(|| to_number(counts.disappeared)),
+        ..ReplayProgress::default()
+    }
+}
+
+/// The checkpoint of an earlier worker of the same run.
+fn to_checkpoint(progress: &ReplayProgress) -> Option<Checkpoint> {
+    let fence = progress.fence.as_ref()?;
+    let fence = RunFence::at(fence.count.max(0).unsigned_abs(), fence.time.0);
+    let number = |value: i64| value.max(0).unsigned_abs();
+    let counts = Counts {
+        examined: number(progress.examined),
+        matched: number(progress.matched),
+        replayed: number(progress.replayed),
+        unroutable: number(progress.unroutable),
+        nacked: number(progress.nacked),
+        quarantined: number(progress.quarantined),
+        unmovable: number(progress.unmovable),
+        unmovable_messages: progress.unmovable_messages.clone(),
+        skipped: number(progress.skipped),
+        duplicates_possible: number(progress.duplicates_possible),
+        beyond_fence: number(progress.beyond_fence),
+        uncounted: number(progress.uncounted.unwrap_or_default()),
+        disappeared: number(progress.disappeared.unwrap_or_default()),
+    };
+    let started = progress.started.as_ref().map(|time| to_epoch_millis(time.0));
+    let under_way = number(progress.under_way);
+    let in_flight = number(progress.in_flight);
+    Some(Checkpoint { fence, counts, started, under_way, in_flight })
+}
+
+/// How long the remaining messages take at this rate, in whole seconds.
+fn time_left(messages: i64, rate: f64) -> Option<resources::Duration> {
+    let messages = u32::try_from(messages.max(0)).ok()?;
+    let seconds = (f64::from(messages) / rate).ceil().max(1.0);
+    // An estimate of more than ten years is useless.
+    (seconds < 86_400.0 * 3_650.0).then(|| resources::Duration::from_secs(seconds as i64))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn counts() -> Counts {
+        Counts {
+            examined: 1,
+            matched: 2,
+            replayed: 3,
+            unroutable: 4,
+            nacked: 5,
+            quarantined: 6,
+            unmovable: 7,
+            unmovable_messages: vec!["m-1".to_owned()],
+            skipped: 8,
+            duplicates_possible: 9,
+            beyond_fence: 10,
+            disappeared: 11,
+            uncounted: 12,
+        }
+    }
+
+    #[test]
+    fn checkpoint_survives_a_round_trip_through_the_status() {
+        let fence = RunFence { count: 11, time: 1_800_000_000_000 };
+        let started = Some(1_800_000_001_000);
+        let checkpoint = Checkpoint { fence, counts: counts(), started, under_way: 12, in_flight: 13 };
+        let progress = from_checkpoint(&checkpoint);
+        let json = serde_json::to_value(&progress).unwrap();
+        let back: ReplayProgress = serde_json::from_value(json).unwrap();
+        assert_eq!(to_checkpoint(&back), Some(checkpoint));
+        assert_eq!(back.failed, 11);
+    }
+
+    #[test]
+    fn progress_without_a_fence_has_no_checkpoint() {
+        assert_eq!(to_checkpoint(&ReplayProgress::default()), None);
+    }
+
+    #[test]
+    fn time_left_is_the_remaining_messages_divided_by_the_rate() {
+        assert_eq!(time_left(100, 20.0), Some(resources::Duration::from_secs(5)));
+        assert_eq!(time_left(0, 20.0), Some(resources::Duration::from_secs(1)));
+        assert_eq!(time_left(i64::MAX, 0.1), None);
+    }
+}

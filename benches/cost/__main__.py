@@ -27,7 +27,7 @@ ROWS = {
     "quorum-all": Row(rabbitmq_rows.compare_all, "shovel", 1 / 0.9),
     "kafka-growth": Row(kafka_rows.compare_growth, "a tenth of the records", max_mib=128),
     "quorum-growth": Row(rabbitmq_rows.compare_growth, "a tenth of the messages", max_mib=128),
-    "quorum-guard": Row(rabbitmq_rows.compare_guard, "inspect"),
+    "quorum-guard": Row(rabbitmq_rows.compare_guard, "without the guard", 1.4, max_mib=128),
     "quorum-latency": Row(rabbitmq_rows.compare_latency, "without the proxy"),
 }
 

@@ -55,14 +55,20 @@ def compare_growth(binary: str, count: int) -> Comparison:
     return Comparison(10 * count, 10 * count, replay_all(binary, 10 * count), small)
 
 
-def compare_guard(binary: str, count: int) -> Comparison:
+def replay_to_consumer(binary: str, count: int, has_guard: bool) -> tuple[int, Measurement]:
     with filled_vhost("quorum", count) as vhost:
-        inspection, causes = inspect_queue(binary, vhost, count)
+        _, causes = inspect_queue(binary, vhost, count)
         cause, moved = select_cause(causes)
         with running_consumer(vhost, moved):
-            replay = Redrive(binary, vhost.source_flags()).replay(cause, has_guard=True)
+            replay = Redrive(binary, vhost.source_flags()).replay(cause, has_guard=has_guard)
         vhost.require_depths(count - moved, 0)
-    return Comparison(count, moved, replay, inspection)
+    return moved, replay
+
+
+def compare_guard(binary: str, count: int) -> Comparison:
+    _, unguarded = replay_to_consumer(binary, count, has_guard=False)
+    moved, guarded = replay_to_consumer(binary, count, has_guard=True)
+    return Comparison(count, moved, guarded, unguarded)
 
 
 def compare_latency(binary: str, count: int) -> Comparison:

@@ -69,7 +69,7 @@ async fn rounds_stop_if_another_reader_hides_the_returns() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn test_has_no_result_while_the_target_cannot_be_counted() {
+async fn rounds_are_not_verified_while_the_target_cannot_be_counted() {
     let fixture = with_dead_letters(15).await;
     let _stuck_consumer = fixture.broker.open_consumer(WORK_QUEUE).unwrap();
     let replay = TestReplay::plan(&fixture, adaptive()).await;
@@ -77,8 +77,8 @@ async fn test_has_no_result_while_the_target_cannot_be_counted() {
 
     let outcome = replay.finish().await;
 
-    assert_eq!(replay.progress().replayed, 5, "{}", outcome.message);
-    assert_eq!(replay.progress().unfinished, Some(5));
+    assert!(outcome.message.contains("not verified: 10 moved"), "{}", outcome.message);
+    assert_eq!((replay.progress().replayed, replay.progress().unfinished), (15, Some(15)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::event::Tag;
 use crate::exits::TargetExpiry;
+use crate::settings::thresholds::STATISTICS_INTERVAL;
 
 /// How much later than usual a busy broker may count an acknowledgement.
 const ACK_GRACE_PERIOD: Duration = Duration::from_secs(10);
@@ -22,6 +23,15 @@ enum CopyState {
     MayHaveExpired,
 }
 
+/// The broker's count of acknowledgements, compared with the finished copies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum AckCount {
+    TooLow,
+    Sufficient,
+    /// Those of other messages can hide a missing one.
+    IncludesOthers,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct KeptOriginal {
     tag: Tag,
@@ -30,8 +40,8 @@ pub(super) struct KeptOriginal {
     published: Duration,
     confirmed: Duration,
     state: CopyState,
-    /// Whether consumers have requeued any message since then. If they requeue it after its TTL, it leaves no sign.
-    has_seen_requeues: bool,
+    /// Whether consumers have held a message for long, or have requeued one, since it was confirmed.
+    has_seen_trouble: bool,
 }
 
 impl KeptOriginal {
@@ -42,7 +52,7 @@ impl KeptOriginal {
             published,
             confirmed,
             state: CopyState::Ready(confirmed),
-            has_seen_requeues: false,
+            has_seen_trouble: false,
         }
     }
 
@@ -50,7 +60,7 @@ impl KeptOriginal {
     fn next_state(
         &self,
         seen: &TargetExpiry,
-        lacks_acks: bool,
+        acks: AckCount,
         requested: Duration,
         now: Duration,
     ) -> CopyState {
@@ -61,12 +71,11 @@ impl KeptOriginal {
             CopyState::Ready(_) if now >= expiry => CopyState::MayHaveExpired,
             _ if seen.has_requeues => CopyState::Ready(now),
             CopyState::Ready(since) if is_older(since, seen.longest_wait) => CopyState::Taken,
-            CopyState::Taken if seen.has_finished_all && self.has_seen_requeues && now >= expiry => {
-                CopyState::MayHaveExpired
-            }
             CopyState::Taken if seen.has_finished_all => CopyState::Finished(now),
             CopyState::Finished(time) if is_older(time, seen.counter_age) => {
-                if time < expiry || !lacks_acks {
+                if self.has_seen_trouble && now >= expiry && acks == AckCount::IncludesOthers {
+                    CopyState::MayHaveExpired
+                } else if time < expiry || acks != AckCount::TooLow {
                     CopyState::Safe
                 } else if is_older(time + ACK_GRACE_PERIOD, seen.counter_age) {
                     CopyState::MayHaveExpired
@@ -82,6 +91,10 @@ impl KeptOriginal {
 #[derive(Debug, Default)]
 pub(super) struct KeptOriginals {
     messages: Vec<KeptOriginal>,
+    /// The number of the last copy.
+    confirmed: u64,
+    /// Since when consumers hold messages, and acknowledge none.
+    stalled_since: Option<Duration>,
     /// The last report. `None` if the target drops no expired messages.
     pub(super) expiry: Option<TargetExpiry>,
 }
@@ -106,16 +119,21 @@ impl KeptOriginals {
     }
 
     pub(super) fn push(&mut self, message: KeptOriginal) {
+        self.confirmed = message.number;
         self.messages.push(message);
     }
 
     /// `requested` is when the check began.
     pub(super) fn observe(&mut self, expiry: Option<TargetExpiry>, requested: Duration, now: Duration) {
-        let lacks_acks = expiry.as_ref().is_some_and(|seen| self.lacks_acks(seen, requested));
+        let acks = expiry.as_ref().map_or(AckCount::Sufficient, |seen| self.compare_acks(seen, requested));
+        let may_hang = expiry.as_ref().is_some_and(|seen| seen.counter_age.is_none());
+        self.stalled_since = may_hang.then(|| self.stalled_since.unwrap_or(now));
+        let has_trouble = expiry.as_ref().is_some_and(|seen| seen.has_requeues)
+            || self.stalled_since.is_some_and(|since| now >= since + STATISTICS_INTERVAL);
         for message in &mut self.messages {
-            message.has_seen_requeues |= expiry.as_ref().is_some_and(|seen| seen.has_requeues);
+            message.has_seen_trouble |= has_trouble;
             message.state = match &expiry {
-                Some(seen) => message.next_state(seen, lacks_acks, requested, now),
+                Some(seen) => message.next_state(seen, acks, requested, now),
                 None => CopyState::Safe,
             };
         }
@@ -123,12 +141,21 @@ impl KeptOriginals {
     }
 
     /// A copy that is requeued after its TTL expires at once, and leaves no other sign.
-    fn lacks_acks(&self, seen: &TargetExpiry, requested: Duration) -> bool {
-        let Some((acknowledged, age)) = seen.acknowledged.zip(seen.counter_age) else { return false };
-        self.messages.iter().any(|message| {
+    fn compare_acks(&self, seen: &TargetExpiry, requested: Duration) -> AckCount {
+        let Some((acknowledged, age)) = seen.acknowledged.zip(seen.counter_age) else {
+            return AckCount::Sufficient;
+        };
+        let lacks_ack = |message: &KeptOriginal| {
             message.number > acknowledged
                 && matches!(message.state, CopyState::Finished(time) if time + age < requested)
-        })
+        };
+        if self.messages.iter().any(lacks_ack) {
+            AckCount::TooLow
+        } else if acknowledged > self.confirmed {
+            AckCount::IncludesOthers
+        } else {
+            AckCount::Sufficient
+        }
     }
 
     /// Decides about all messages, because the run can wait no longer.
@@ -137,6 +164,7 @@ impl KeptOriginals {
         let acknowledged = counted.map_or(0, |seen| seen.acknowledged.unwrap_or(u64::MAX));
         for message in &mut self.messages {
             message.state = match message.state {
+                _ if message.has_seen_trouble && acknowledged > self.confirmed => CopyState::MayHaveExpired,
                 CopyState::Finished(_) if message.number <= acknowledged => CopyState::Safe,
                 _ => CopyState::MayHaveExpired,
             };

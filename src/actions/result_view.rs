@@ -1,9 +1,11 @@
 //! The result of a replay by cause, with the answer in one sentence. The command and the console show this view.
 
+use std::cmp::Reverse;
+
 use redrive_replay::words::{BrokerWords, capitalized};
 
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{CauseCount, CauseResult, DlqReplay, ReplaySummary, StayReason};
+use crate::resources::{CauseCount, CauseResult, DlqReplay, ReplayPlan, ReplaySummary, StayReason};
 
 pub(crate) struct ResultView {
     /// In the order of the plan.
@@ -48,6 +50,25 @@ impl ResultRow {
         }
     }
 
+    /// Adds the row of the same cause in another part.
+    fn add(&mut self, other: Self) {
+        self.selected += other.selected;
+        self.finished += other.finished;
+        self.failed_again += other.failed_again;
+        self.unknown += other.unknown;
+        self.stayed += other.stayed;
+        for error in other.errors {
+            match self.errors.iter_mut().find(|known| known.id == error.id) {
+                Some(known) => known.count += error.count,
+                None => self.errors.push(error),
+            }
+        }
+        self.why_stayed = match (self.why_stayed.take(), other.why_stayed) {
+            (Some(first), Some(second)) if !first.contains(&second) => Some(format!("{first}, or {second}")),
+            (first, second) => first.or(second),
+        };
+    }
+
     /// The summary without its error text.
     fn error_type(&self) -> &str {
         self.summary.split_once(": ").map_or(&self.summary, |(name, _)| name)
@@ -61,8 +82,34 @@ impl ResultRow {
 impl ResultView {
     /// `None` unless the replay has ended, and has counted its moved messages by cause.
     pub(crate) fn of(replay: &DlqReplay, summary: &ReplaySummary, words: BrokerWords) -> Option<Self> {
-        let plan = replay.plan()?;
         let results = Some(&replay.progress()?.causes).filter(|results| !results.is_empty())?;
+        Some(Self::new(replay.plan()?, results, summary, words))
+    }
+
+    /// The sum of the parts of a shared DLQ. `None` for a single part, and unless all moved messages are counted by cause.
+    pub(crate) fn of_parts(parts: &[DlqReplay], words: BrokerWords) -> Option<Self> {
+        let mut sum = Self { rows: Vec::new(), counts_commits: false, words };
+        for part in parts {
+            let summary =
+                part.summary().cloned().unwrap_or_else(|| part.to_summary(ReplayReason::Cancelled, ""));
+            let view = match summary.replayed {
+                0 => Self::new(part.plan()?, &[], &summary, words),
+                _ => Self::of(part, &summary, words)?,
+            };
+            sum.counts_commits |= view.counts_commits;
+            for row in view.rows {
+                match sum.rows.iter_mut().find(|known| known.id == row.id) {
+                    Some(known) => known.add(row),
+                    None => sum.rows.push(row),
+                }
+            }
+        }
+        sum.rows.sort_by_key(|row| (row.id.is_none(), Reverse(row.selected)));
+        let has_moved = sum.rows.iter().any(|row| row.stayed < row.selected);
+        (parts.len() > 1 && has_moved).then_some(sum)
+    }
+
+    fn new(plan: &ReplayPlan, results: &[CauseResult], summary: &ReplaySummary, words: BrokerWords) -> Self {
         let result_of =
             |cause: &CauseCount| results.iter().find(|result| result.id.as_ref() == Some(&cause.id));
         let is_listed =
@@ -79,7 +126,13 @@ impl ResultView {
         for row in rows.iter_mut().filter(|row| row.stayed > 0) {
             row.why_stayed = Some(explain_staying(row, summary, words)).filter(|why| !why.is_empty());
         }
-        Some(Self { rows, counts_commits: results.iter().any(|result| result.committed > 0), words })
+        // A status has no error texts, but a plan without a cluster does.
+        for error in rows.iter_mut().flat_map(|row| &mut row.errors) {
+            if let Some(known) = plan.causes.iter().find(|cause| cause.id == error.id) {
+                error.summary.clone_from(&known.summary);
+            }
+        }
+        Self { rows, counts_commits: results.iter().any(|result| result.committed > 0), words }
     }
 
     /// Whether messages of some cause have succeeded, or were committed.
@@ -89,7 +142,7 @@ impl ResultView {
 
     /// The heading of [`ResultRow::finished`].
     pub(crate) fn finished_label(&self) -> &'static str {
-        if self.counts_commits { "committed" } else { "succeeded" }
+        if self.counts_commits { "committed" } else { self.words.finished }
     }
 
     /// Such as "60 messages of ConnectionError succeeded; 2 causes still fail." `number` writes a count.
@@ -147,7 +200,7 @@ impl ResultView {
 fn explain_staying(row: &ResultRow, summary: &ReplaySummary, words: BrokerWords) -> String {
     let is_given_up = summary.result == ReplayReason::Stopped && row.still_fails();
     let explain = |reason| match reason {
-        StayReason::NotReached if is_given_up => "their cause still fails".to_owned(),
+        StayReason::NotReached if is_given_up => "not reached, as their cause still fails".to_owned(),
         reason => StayReason::explanation(reason, words),
     };
     let mut reasons = Vec::from_iter(summary.stayed_because.iter().map(|stayed| explain(stayed.reason)));
@@ -176,6 +229,11 @@ mod tests {
     }
 
     fn view_by_ids(ids: &[Option<&str>], results: &[[i64; 4]]) -> ResultView {
+        let replay = ended_replay(ids, results);
+        ResultView::of(&replay, replay.summary().unwrap(), Capabilities::RABBITMQ.words).unwrap()
+    }
+
+    fn ended_replay(ids: &[Option<&str>], results: &[[i64; 4]]) -> DlqReplay {
         let causes = NAMES.map(|name| json!({"id": name, "summary": format!("{name}: a text"), "count": 60}));
         let to_result = |(id, &[replayed, succeeded, committed, failed_again]): (Option<&str>, &[i64; 4])| {
             let id = id.map(str::to_owned);
@@ -183,8 +241,9 @@ mod tests {
         };
         let mut progress = json!(crate::resources::ReplayProgress::default());
         progress["causes"] = Value::from_iter(ids.iter().copied().zip(results).map(to_result));
+        progress["replayed"] = results.iter().map(|result| result[0]).sum::<i64>().into();
         let time = "2026-11-29T22:00:00Z";
-        let replay: DlqReplay = serde_json::from_value(json!({
+        let mut replay: DlqReplay = serde_json::from_value(json!({
             "metadata": {},
             "spec": {"pipelineRef": {"name": "orders"}, "justification": "fixed"},
             "status": {
@@ -194,7 +253,26 @@ mod tests {
         }))
         .unwrap();
         let summary = replay.to_summary(ReplayReason::Stopped, "");
-        ResultView::of(&replay, &summary, Capabilities::RABBITMQ.words).unwrap()
+        replay.status.as_mut().unwrap().summary = Some(summary);
+        replay
+    }
+
+    #[test]
+    fn parts_of_a_shared_queue_have_one_answer_that_includes_those_without_a_move() {
+        let part = |results: &[[i64; 4]]| ended_replay(&NAMES.map(Some), results);
+        let parts = [part(&[[60, 60, 0, 0], [5, 0, 0, 5]]), part(&[[60, 60, 0, 0]]), part(&[])];
+        let view = ResultView::of_parts(&parts, BrokerWords::COMMON).unwrap();
+        let rows = Vec::from_iter(view.rows.iter().map(|row| (row.selected, row.finished, row.stayed)));
+        assert_eq!(rows, [(180, 120, 60), (180, 0, 175), (180, 0, 180)]);
+        let answer = view.answer(|count| count.to_string());
+        assert_eq!(answer, "120 messages of ConnectionError succeeded; KeyError still fails.");
+    }
+
+    #[test]
+    fn broker_that_shows_only_commits_has_no_column_of_successes() {
+        let replay = ended_replay(&NAMES.map(Some), &[[5, 0, 0, 5]]);
+        let view = ResultView::of(&replay, replay.summary().unwrap(), Capabilities::KAFKA.words).unwrap();
+        assert_eq!(view.finished_label(), "committed");
     }
 
     #[rstest]
@@ -222,6 +300,9 @@ mod tests {
         let rows = view(&[[60, 58, 0, 0], [5, 0, 0, 5]]).rows;
         assert!(rows.iter().all(|row| row.finished + row.failed_again + row.unknown + row.stayed == 60));
         let reasons = Vec::from_iter(rows.iter().map(|row| row.why_stayed.as_deref()));
-        assert_eq!(reasons, [None, Some("their cause still fails"), Some("not reached before the end")]);
+        assert_eq!(
+            reasons,
+            [None, Some("not reached, as their cause still fails"), Some("not reached before the end")]
+        );
     }
 }

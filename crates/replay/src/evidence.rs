@@ -154,6 +154,11 @@ impl Evidence {
         before != (self.finished, self.waiver)
     }
 
+    /// Takes the bound of a check of the target, which counts from the next sample on. `sent` is from before the check.
+    pub(crate) fn on_target_counted(&mut self, sent: u64, max_unfinished: u64) {
+        self.progress.record_max_unfinished(sent, max_unfinished);
+    }
+
     fn record(&mut self, sent: u64, sample: &ProgressSample, requested: Duration) {
         self.progress.record(sent, sample, requested);
         self.is_lag |= matches!(sample.target.order, QueueOrder::Offsets(_));
@@ -162,6 +167,7 @@ impl Evidence {
             if self.progress.has_retries(sample) { EvidenceGrade::Hint } else { EvidenceGrade::Contradicted };
         self.lower_grade(sample.target.grade.max(floor));
         if self.grade == EvidenceGrade::Contradicted {
+            self.finished.presumed = self.finished.presumed.max(sample.target.returned.min(sent));
             return;
         }
         let finished = self.progress.finished();

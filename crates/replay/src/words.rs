@@ -15,6 +15,8 @@ pub struct BrokerWords {
     pub deleted: &'static str,
     /// Where a dead letter is until it is replayed or discarded.
     pub in_queue: &'static str,
+    /// What the broker can show of a message that has not failed again.
+    pub finished: &'static str,
 }
 
 impl BrokerWords {
@@ -31,6 +33,7 @@ impl BrokerWords {
         delete: "delete",
         deleted: "deleted",
         in_queue: "in the queue",
+        finished: "succeeded",
     };
 }
 

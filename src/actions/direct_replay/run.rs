@@ -75,7 +75,7 @@ impl DirectReplay {
             let open = joint.open_parts();
             let mut turns = Vec::from_iter(group.iter().enumerate());
             turns.sort_by_key(|(position, running)| {
-                (!running.has_ended(), !open.contains(position), joint.has_failures(*position))
+                (!running.has_ended(), joint.has_failures(*position), !open.contains(position))
             });
             for (position, running) in turns {
                 if cancel.is_cancelled() && !running.has_ended() && !open.contains(&position) {
@@ -87,7 +87,11 @@ impl DirectReplay {
                 observer.on_start(running.index);
                 let run = Box::pin(async {
                     joint.continue_alone(position).await;
-                    running.run_to_end().await
+                    let before = running.store.saved_progress().moved();
+                    let summary = running.run_to_end().await;
+                    joint
+                        .on_moved_by_others((running.store.saved_progress().moved() - before).unsigned_abs());
+                    summary
                 });
                 let summary = show_while(run, running.changes(), observer).await;
                 results.push(summary.result);

@@ -58,8 +58,9 @@ impl<'a> RestoreTarget<'a> {
             match self.room.permit(messages.clone(), run).await? {
                 TargetPermit::Allows(allowance) if allowance >= remaining => return Ok(()),
                 TargetPermit::Unmeasured(_) if may_wait => {}
-                TargetPermit::Allows(_) | TargetPermit::Wait(_) if may_wait && restored > 0 => {}
-                TargetPermit::Allows(_) | TargetPermit::Wait(_) => {
+                TargetPermit::Allows(_) | TargetPermit::Wait(_) | TargetPermit::Blocked(_)
+                    if may_wait && restored > 0 => {}
+                TargetPermit::Allows(_) | TargetPermit::Wait(_) | TargetPermit::Blocked(_) => {
                     let limit = self.room.describe_limit();
                     return Err(RestoreError::NoRoom { added: remaining, limit });
                 }

@@ -71,7 +71,10 @@ impl TargetCheck for MemoryTransfer {
             let state = self.broker.state.0.borrow();
             let observation = match (state.queues.get(name), &self.expiring) {
                 (Some(queue), Some(expiring)) => expiring.lock().observe(queue, run),
-                (Some(queue), None) => TargetObservation::new(queue.permit(name)),
+                (Some(queue), None) => TargetObservation {
+                    max_unfinished: queue.prefetch.map(|prefetch| prefetch + queue.ready()),
+                    ..TargetObservation::new(queue.permit(name))
+                },
                 (None, _) => TargetObservation::new(TargetPermit::Allows(0)),
             };
             Ok(TargetReport { target: Some(target), observation: Some(observation) })

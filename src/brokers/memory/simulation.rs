@@ -21,6 +21,11 @@ impl MemoryBroker {
         self.change_queue(name, |queue| queue.delay = Some(delay));
     }
 
+    /// Only reports the prefetch. The consumers must keep to it.
+    pub(crate) fn report_prefetch(&self, name: &str, prefetch: u64) {
+        self.change_queue(name, |queue| queue.prefetch = Some(prefetch));
+    }
+
     /// Applies to the messages that arrive from now on.
     pub(crate) fn set_ttl(&self, name: &str, ttl: Duration) {
         self.change_queue(name, |queue| queue.ttl = Some(ttl));

@@ -40,6 +40,8 @@ pub(super) struct MemoryQueue {
     pub(super) max_length: Option<u64>,
     /// It drops ready messages that have arrived longer ago.
     pub(super) ttl: Option<Duration>,
+    /// The sum of its consumers' prefetch, if observers see it.
+    pub(super) prefetch: Option<u64>,
     pub(super) dead_letter_queue: Option<String>,
     pub(super) redeliveries: u64,
     /// Set once it has had a message with a priority.

@@ -364,6 +364,7 @@ async fn run_parts(
         result = direct.run(audit_file, &mut printer, &chosen.stop) => result,
         never = explain_slow_stop(&chosen.stop) => never,
     };
+    printer.print_sum();
     for request in printer.with_failures {
         let rows =
             read_cause_rows(&chosen.queue, &*chosen.broker.client(), Some(request), &chosen.stop).await;

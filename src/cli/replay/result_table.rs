@@ -22,7 +22,8 @@ pub(super) fn result_table(view: &ResultView) -> String {
     for row in &view.rows {
         let name = row.id.as_deref().unwrap_or("others");
         for error in &row.errors {
-            let (count, summary) = (number(error.count), clean(&error.summary));
+            let count = number(error.count);
+            let summary = clean(&error.summary);
             out +=
                 &format!("  {}: {count} failed again with {summary} ({})\n", clean(name), clean(&error.id));
         }

@@ -77,6 +77,7 @@ pub(in crate::console) async fn show(
             @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
         } }
         div #progress .stack data-live {
+            @if let Ended(_) = state.stage { (replay_result::sum_of_parts(parts, words)) }
             @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in parts { (progress(part, words)) } }
             @for failures in &new_failures { (failures.render(&queue_path, words)) }
         }

@@ -44,13 +44,22 @@ pub(super) fn table(view: Option<&ResultView>) -> Markup {
                 } }
                 tbody { @for row in &view.rows { tr {
                     td.rest { b { (row.summary) } @if let Some(id) = &row.id { " " code { (id) } } }
-                    td.number { (number(row.selected)) }
-                    td.number { b { (number(row.finished)) } }
-                    td.number { (number(row.failed_again)) @for error in &row.errors { small { (error.summary) } } }
-                    td.number { (number(row.unknown)) }
-                    td.number { (number(row.stayed)) @if let Some(why) = &row.why_stayed { small { (why) } } }
+                    td.number data-label="Selected" { (number(row.selected)) }
+                    td.number data-label=(capitalized(view.finished_label())) { b { (number(row.finished)) } }
+                    td.number data-label="Failed again" { (number(row.failed_again)) @for error in &row.errors { small { (error.summary) } } }
+                    td.number data-label="Not known" { (number(row.unknown)) }
+                    td.number data-label="Stayed" { (number(row.stayed)) @if let Some(why) = &row.why_stayed { small { (why) } } }
                 } } }
             }
+        }
+    }
+}
+
+/// Empty for a single part.
+pub(super) fn sum_of_parts(parts: &[DlqReplay], words: BrokerWords) -> Markup {
+    html! {
+        @if let Some(view) = ResultView::of_parts(parts, words) {
+            section.card { h2 { "All " (parts.len()) " " (words.work_queues) } (answer(Some(&view))) (table(Some(&view))) }
         }
     }
 }

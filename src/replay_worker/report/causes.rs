@@ -31,7 +31,8 @@ pub(super) fn to_replayed_by_cause(plan: &[CauseCount], saved: &[CauseResult]) -
 
 /// `returns` are the new causes of the messages that have failed again, by the index of their cause in the plan.
 ///
-/// Any cause may have the messages that are unfinished, or whose earlier cause is unknown, so they count against each.
+/// Any cause may have the messages that are unfinished or suspected, or whose earlier cause is unknown, so they count
+/// against each.
 pub(in crate::replay_worker) fn to_cause_results(
     plan: &ReplayPlan,
     state: &PartState,
@@ -40,7 +41,11 @@ pub(in crate::replay_worker) fn to_cause_results(
 ) -> Vec<CauseResult> {
     let check = verdict.check;
     let mut results = to_moved_causes(&plan.causes, &state.replayed_by_cause);
-    let is_single = results.len() == 1;
+    // A message that was published without being counted can have any planned cause.
+    let has_uncounted = state.checkpoint.as_ref().is_some_and(|checkpoint| {
+        checkpoint.counts.duplicates_possible + checkpoint.counts.uncounted + checkpoint.under_way > 0
+    });
+    let is_single = results.len() == 1 && (plan.causes.len() == 1 || !has_uncounted);
     let attributed: u64 = returns.values().map(ReturnCauses::total).sum();
     let unattributed = if is_single { 0 } else { check.returned.at_least().saturating_sub(attributed) };
     for (result, (index, replayed)) in results.iter_mut().zip(&state.replayed_by_cause) {
@@ -49,7 +54,9 @@ pub(in crate::replay_worker) fn to_cause_results(
             if is_single { check.returned.at_least() } else { errors.map_or(0, ReturnCauses::total) };
         let failed = failed.min(*replayed);
         let finished = match verdict.has_seen_all_failures() {
-            true => (replayed - failed).saturating_sub(check.unknown() + unattributed).cast_signed(),
+            true => (replayed - failed)
+                .saturating_sub(check.unknown() + check.suspected + unattributed)
+                .cast_signed(),
             false => 0,
         };
         match check.grade {

@@ -26,9 +26,19 @@ pub(in crate::replay_worker) struct Verdict<'a> {
 }
 
 impl Verdict<'_> {
-    /// Whether every finished message that has failed was counted.
+    /// Whether every finished message that has failed was counted, as a return or as a suspected one.
     pub(super) fn has_seen_all_failures(&self) -> bool {
         self.check.returned.gap().is_none() && self.exits.describe().is_none()
+    }
+
+    /// Why more messages than the counted ones may have failed again.
+    pub(in crate::replay_worker) fn gap(&self) -> Option<String> {
+        let FinalCheck { returned, suspected, .. } = self.check;
+        let messages = self.words.messages;
+        let unidentified = (*suspected > 0).then(|| {
+            format!("{suspected} of the dead letters may be moved {messages} without Redrive's headers, or other failures")
+        });
+        returned.gap().map(str::to_owned).or(unidentified)
     }
 
     /// A run that has not waited reports no unfinished messages, because it knows nothing of any.
@@ -42,7 +52,7 @@ impl Verdict<'_> {
         let FinalCheck { returned, unfinished, grade, waited, .. } = self.check;
         let is_uncertain = self.exits.describe().is_some() || *unfinished > 0;
         let waited = span(waited.unwrap_or_default());
-        let ended = match (returned.at_least(), returned.gap()) {
+        let ended = match (returned.at_least(), self.gap()) {
             (1.., _) => self.add_returned(reached, is_uncertain),
             (0, Some(why)) => with(reached, &format!("whether some failed again is unknown: {why}")),
             (0, None) if is_uncertain || *grade < EvidenceGrade::Proof => {
@@ -56,7 +66,8 @@ impl Verdict<'_> {
     }
 
     fn describe_finished(&self) -> Option<String> {
-        let finished = self.check.moved.saturating_sub(self.check.returned.at_least() + self.unknown());
+        let FinalCheck { moved, returned, suspected, .. } = self.check;
+        let finished = moved.saturating_sub(returned.at_least() + suspected + self.unknown());
         let verb = if self.check.grade == EvidenceGrade::Proof { "finished" } else { "committed" };
         (finished > 0 && self.has_seen_all_failures()).then(|| format!("consumers {verb} {finished}"))
     }
@@ -78,7 +89,7 @@ impl Verdict<'_> {
     fn add_returned(&self, reached: ProgressOutcome, is_uncertain: bool) -> ProgressOutcome {
         let FinalCheck { moved, returned, .. } = self.check;
         let count = returned.at_least();
-        let may_be_more = count < *moved && (is_uncertain || returned.gap().is_some());
+        let may_be_more = count < *moved && (is_uncertain || self.gap().is_some());
         let bound = if may_be_more { "at least " } else { "" };
         let text =
             format!("{bound}{count} of {} moved {} failed again", count.max(*moved), self.words.messages);
@@ -170,32 +181,41 @@ mod tests {
         #[case] exits: UnverifiedExits,
         #[case] wanted: &str,
     ) {
+        let text = describe(returned, 0, &exits);
+        assert!(text.starts_with(wanted), "{text}");
+    }
+
+    #[test]
+    fn unidentified_dead_letter_leaves_only_one_result_unknown() {
+        let text = describe(Count::Complete(0), 1, &UnverifiedExits::default());
+        assert!(text.contains("unknown: 1 of the dead letters") && text.ends_with("finished 4"), "{text}");
+    }
+
+    /// For five moved messages that consumers have finished.
+    fn describe(returned: Count, suspected: u64, exits: &UnverifiedExits) -> String {
         let waited = Duration::from_secs(10);
-        let grade = EvidenceGrade::Proof;
         let check = FinalCheck {
             moved: 5,
             returned,
+            suspected,
             unfinished: 0,
-            grade,
+            grade: EvidenceGrade::Proof,
             has_undelivered: false,
             waited: Some(waited),
         };
-        let words = Capabilities::RABBITMQ.words;
-        let causes = ReturnCauses::default();
         let verdict = Verdict {
             check: &check,
-            causes,
-            exits: &exits,
+            causes: ReturnCauses::default(),
+            exits,
             has_retry_queues: false,
             is_automatic: false,
-            words,
+            words: Capabilities::RABBITMQ.words,
         };
         let mut reached = outcome(ReplayReason::Completed, "moved");
         let end_of_wait = reached.finished.0;
         reached.finished.0 -= waited;
         let ended = verdict.add_to(reached);
         assert!(ended.finished.0 >= end_of_wait, "the wait is part of the replay");
-        let text = format!("{}: {}", ended.result, ended.message);
-        assert!(text.starts_with(wanted), "{text}");
+        format!("{}: {}", ended.result, ended.message)
     }
 }

@@ -1,6 +1,6 @@
 //! From the end of a part to the outcome in its status.
 
-use redrive_replay::run::{FinalCheck, Part, PartEnd, PartResult, PartState};
+use redrive_replay::run::{Part, PartEnd, PartResult, PartState};
 
 use super::{WorkResult, Worker};
 use crate::replay_worker::report::causes::to_cause_results;
@@ -33,13 +33,13 @@ impl Worker {
         if verdict.is_none() || result.is_cut_short || !result.outcome.is_at_end() {
             outcome = with_exits(outcome, &exits);
         }
-        if let Some(verdict) = verdict {
+        if let Some(verdict) = &verdict {
             self.progress.conclude(|conclusion| {
                 conclusion.causes =
-                    to_cause_results(&plan.shown, state, &verdict, &self.task.returns.causes_by_origin());
+                    to_cause_results(&plan.shown, state, verdict, &self.task.returns.causes_by_origin());
             });
         }
-        let outcome = self.with_leftovers(with_unverified_moves(outcome, state, check));
+        let outcome = self.with_leftovers(with_unverified_moves(outcome, state, verdict.as_ref()));
         WorkResult::Ended(with_unreviewed_warning(outcome, plan))
     }
 
@@ -55,7 +55,7 @@ impl Worker {
         let mut progress = self.progress.to_status();
         if !result.outcome.is_at_end() {
             let ended = with_counts(outcome_of(result.outcome.clone(), requested, plan), plan, &progress);
-            return self.with_unfinished(causes.as_deref().into_iter().fold(ended, with), state);
+            return self.with_unfinished(causes.as_deref().into_iter().fold(ended, with), state, verdict);
         }
         let reached = at_end(result.outcome.clone(), plan, &mut progress);
         self.progress.conclude(|conclusion| conclusion.disappeared = Some(progress.disappeared));
@@ -63,7 +63,7 @@ impl Worker {
             (None, _) => reached,
             (Some(_), Some(end)) => ended_before_count(reached, &end, causes),
             (Some(verdict), None) if verdict.check.waited.is_none() => {
-                verdict.add_to(self.with_unfinished(reached, state))
+                verdict.add_to(self.with_unfinished(reached, state, Some(verdict)))
             }
             (Some(verdict), None) => {
                 let unknown = if verdict.is_automatic { 0 } else { verdict.check.unknown() };
@@ -73,10 +73,18 @@ impl Worker {
         }
     }
 
-    /// Adds the messages that the last round of an adaptive replay has not waited for.
-    fn with_unfinished(&self, ended: ProgressOutcome, state: &PartState) -> ProgressOutcome {
+    /// Adds the messages that the last round of an adaptive replay has not waited for, unless they have finished since.
+    fn with_unfinished(
+        &self,
+        ended: ProgressOutcome,
+        state: &PartState,
+        verdict: Option<&Verdict<'_>>,
+    ) -> ProgressOutcome {
         let queues = self.capabilities().words.queues;
-        match state.findings.unfinished {
+        let at_most = verdict.filter(|verdict| !verdict.is_automatic).map(|verdict| verdict.check.unknown());
+        let count = state.findings.unfinished.min(at_most.unwrap_or(u64::MAX));
+        self.progress.conclude(|conclusion| conclusion.unfinished = Some(count));
+        match count {
             0 => ended,
             count => with(ended, &format!("{count} may still be in the target or its retry {queues}")),
         }
@@ -102,10 +110,10 @@ impl Worker {
 fn with_unverified_moves(
     ended: ProgressOutcome,
     state: &PartState,
-    check: Option<&FinalCheck>,
+    verdict: Option<&Verdict<'_>>,
 ) -> ProgressOutcome {
     let for_deadline = Some(state.findings.moved_for_deadline).filter(|count| *count > 0);
-    let is_proven = check.is_some_and(|check| check.unknown() == 0 && check.returned.gap().is_none());
+    let is_proven = verdict.is_some_and(|verdict| verdict.check.unknown() == 0 && verdict.gap().is_none());
     let without_evidence = Some(state.moved_without_evidence).filter(|count| *count > 0 && !is_proven);
     let clauses = [
         for_deadline.map(|count| format!("{count} moved without waiting for results, to meet the deadline")),

@@ -105,7 +105,10 @@ impl RunHost for RunWorkers<'_> {
             .boxed(),
             RunObservation::ReleasedQueue(part) => self.0[part].count_released_queue(part).map(Ok).boxed(),
             RunObservation::FinalReturns { queries, urgency } => async move {
-                Ok(RunEvent::FinalReturnsCounted(workers.count_final_returns(&queries, urgency).await))
+                Ok(match workers.count_final_returns(&queries, urgency).await {
+                    Ok(counts) => RunEvent::FinalReturnsCounted(counts),
+                    Err(error) => RunEvent::FinalCountPostponed(error.to_string()),
+                })
             }
             .boxed(),
         }

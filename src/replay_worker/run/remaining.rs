@@ -51,7 +51,8 @@ impl<'a> ExactRun<'a> {
         let mut status = progress.to_status();
         account(self.planned, task.plan.total(), found, &mut status);
         let count = |count: Option<i64>| count.unwrap_or_default().unsigned_abs();
-        let (disappeared, uncounted) = (count(status.disappeared), count(status.uncounted));
+        let disappeared = count(status.disappeared);
+        let uncounted = count(status.uncounted);
         progress.conclude(|conclusion| conclusion.stayed = status.stayed_because);
         run::RemainingMessages { disappeared, uncounted, lacks_consumers: false }
     }

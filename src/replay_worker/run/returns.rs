@@ -2,7 +2,7 @@
 
 use redrive_replay::count::Count;
 use redrive_replay::results::returns::ReturnObservation;
-use redrive_replay::run::{CountUrgency, ReturnQuery, RunEvent};
+use redrive_replay::run::{CountUrgency, CountedReturns, ReturnQuery, RunEvent};
 use tokio_util::sync::CancellationToken;
 
 use super::Worker;
@@ -17,11 +17,12 @@ impl RunWorkers<'_> {
         self,
         queries: &[ReturnQuery],
         urgency: CountUrgency,
-    ) -> Result<Vec<Count>, String> {
+    ) -> Result<Vec<CountedReturns>, ScanError> {
         let first = self.first();
         match urgency {
             CountUrgency::Brief if !first.supervision.permits_reads() => {
-                Ok(vec![Count::unknown("the replay may no longer read its queue"); queries.len()])
+                let unread = Count::unknown("the replay may no longer read its queue");
+                Ok(vec![CountedReturns::of(unread); queries.len()])
             }
             CountUrgency::Brief => {
                 first
@@ -39,34 +40,24 @@ impl RunWorkers<'_> {
         queries: &[ReturnQuery],
         urgency: CountUrgency,
         stop: &CancellationToken,
-    ) -> Result<Vec<Count>, String> {
+    ) -> Result<Vec<CountedReturns>, ScanError> {
         let first = self.0[queries[0].part];
-        let mut counts = vec![(Count::Complete(0), 0); queries.len()];
+        let mut counts = vec![CountedReturns::of(Count::Complete(0)); queries.len()];
         for name in first.task.failure_queues() {
             let observed = match self.count_in_queue(&name, queries, stop).await {
                 Ok(observed) => observed,
-                Err(error) if is_worth_repeating(&error, urgency) => return Err(error.to_string()),
+                Err(error) if is_worth_repeating(&error, urgency) => return Err(error),
                 Err(error) => {
                     tracing::warn!(%error, "the messages that failed again can't be counted");
                     vec![ReturnObservation::unknown(error.to_string()); queries.len()]
                 }
             };
-            for (((returned, unidentified), observed), query) in counts.iter_mut().zip(observed).zip(queries)
-            {
-                *unidentified += observed.count_possible_returns(query.sent);
-                *returned = returned.clone() + observed.returned;
+            for ((count, observed), query) in counts.iter_mut().zip(observed).zip(queries) {
+                count.suspected += observed.count_possible_returns(query.sent);
+                count.returned = count.returned.clone() + observed.returned;
             }
         }
-        let messages = first.capabilities().words.messages;
-        let to_count = |(returned, unidentified): (Count, u64)| {
-            match unidentified {
-            0 => returned,
-            _ => returned.with_gap(format!(
-                "{unidentified} of the dead letters may be moved {messages} without Redrive's headers, or other failures"
-            )),
-        }
-        };
-        Ok(counts.into_iter().map(to_count).collect())
+        Ok(counts)
     }
 
     async fn count_in_queue(

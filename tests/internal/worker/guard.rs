@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::with_dead_letters;
 use crate::brokers::memory::ConsumerVerdict;
-use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE};
+use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of};
 use crate::replay_worker::store::Directive;
 use crate::resources::ProgressState;
 use crate::resources::conditions::ReplayReason;
@@ -35,6 +35,27 @@ async fn failing_consumer_stops_a_replay_at_the_default_pace_after_three_tests()
     assert_eq!(replay.progress().replayed, moved_before_tests + 3 * 5);
     assert!(start.elapsed() >= Duration::from_mins(15), "{:?}", start.elapsed());
     assert_eq!(fixture.broker.count_ready(DLQ), 1_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn replay_that_is_cancelled_in_its_pause_knows_all_results() {
+    let fixture = with_dead_letters(300).await;
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |message| match number_of(message) % 2 {
+        0 => ConsumerVerdict::Acknowledge,
+        _ => ConsumerVerdict::Reject,
+    });
+    let replay = TestReplay::plan(&fixture, json!({"pace": null, "guard": null})).await;
+
+    let cancel = async {
+        replay.wait_for_pause().await;
+        sleep(Duration::from_secs(60)).await;
+        replay.cancel();
+    };
+    replay.finish_while(cancel).await;
+
+    let progress = replay.progress();
+    let known: i64 = progress.causes.iter().map(|cause| cause.succeeded + cause.failed_again).sum();
+    assert_eq!(known, progress.replayed, "{progress:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -169,6 +169,18 @@ async fn only_healthy_work_queue_does_not_wait_for_the_tests_of_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn work_queue_with_its_own_pace_does_not_wait_for_the_tests_of_another() {
+    let shared = SharedQueue::new(|number| number % WORK_QUEUES == 0);
+    shared.broker.set_max_length(&work_queue(ODD_ONE), 20);
+    let replay = shared.plan(json!({})).await;
+
+    let before_first_test = tokio::time::timeout(Duration::from_mins(2), replay.run()).await;
+
+    assert!(before_first_test.is_err(), "the broken work queue has not paused");
+    assert_eq!(shared.received_by(ODD_ONE), orders_of(ODD_ONE));
+}
+
+#[tokio::test(start_paused = true)]
 async fn work_queue_that_loses_its_consumer_waits_while_the_others_complete() {
     let shared = SharedQueue::new(|_| false);
     let stop_consumer = async {

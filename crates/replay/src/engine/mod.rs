@@ -192,7 +192,7 @@ impl Engine {
             EngineEvent::OpenFailed(why) => self.connection_problem = Some(why),
             EngineEvent::Read(message) if message.tag.pass == pass.number => {
                 pass.last_read = now;
-                let (tag, group) = (message.tag, message.group);
+                let DeliveredMessage { tag, group, .. } = message;
                 if pass.on_delivery(message, is_moving, progress, outbox) {
                     flow.waiting.push_back(tag);
                     pass.groups.extend(group.map(|group| (tag, group)));

@@ -43,11 +43,13 @@ pub struct TargetObservation {
     pub expiry: Option<TargetExpiry>,
     /// The messages that have failed for good, and that no read of a queue finds. Only the growth matters.
     pub uncollected: Option<u64>,
+    /// A hint for a broker whose counts are late: the target has at most so many unfinished messages now.
+    pub max_unfinished: Option<u64>,
 }
 
 impl TargetObservation {
     pub fn new(permit: TargetPermit) -> Self {
-        Self { permit, expiry: None, uncollected: None }
+        Self { permit, expiry: None, uncollected: None, max_unfinished: None }
     }
 }
 

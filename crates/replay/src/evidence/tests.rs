@@ -128,3 +128,27 @@ fn live_traffic_on_a_leased_queue_leaves_a_hint(#[case] hidden: u64, #[case] pre
     }
     assert_eq!(observer.evidence.finished().presumed, presumed);
 }
+
+#[rstest]
+#[case::some_are_back(2, false)]
+#[case::all_are_back(3, true)]
+fn returns_end_the_wait_after_a_contradiction(#[case] returned: u64, #[case] is_over: bool) {
+    let mut observer = Observer::after_moves(3);
+    let position = QueuePosition {
+        order: QueueOrder::Offsets([(0, 3..3)].into()),
+        grade: EvidenceGrade::Contradicted,
+        returned,
+        ..QueuePosition::default()
+    };
+    observer.observe(3, &ConsumerSample::Read(to_sample(position)));
+    assert_eq!((observer.evidence.has_finished_all(), observer.evidence.unfinished()), (is_over, 3));
+}
+
+#[test]
+fn bound_of_a_check_is_a_hint_and_no_proof() {
+    let mut observer = Observer::after_moves(50);
+    observer.evidence.on_target_counted(50, 20);
+    let late = QueuePosition { delay: Duration::from_secs(6), ..QueuePosition::empty() };
+    observer.observe(2, &ConsumerSample::Read(to_sample(late)));
+    assert_eq!(observer.evidence.finished(), FinishedMessages { certain: 0, presumed: 30 });
+}

@@ -36,6 +36,8 @@ pub enum TargetPermit {
     Unmeasured(String),
     /// The target has no room until consumers take messages.
     Wait(String),
+    /// As `Wait`, but consumers can't make that room.
+    Blocked(String),
     /// The target would drop messages until a user repairs it.
     Unsafe(String),
     /// The run must end, because its pace has not prevented a possible loss.
@@ -161,6 +163,10 @@ impl TargetMonitor {
 
     pub fn exits(&self) -> &TargetExits {
         &self.exits
+    }
+
+    pub fn statistics(&self, queue: &str) -> Option<&QueueStatistics> {
+        self.vhost.statistics.get(queue)
     }
 
     /// The exits in another state of the vhost.
@@ -330,7 +336,7 @@ impl TargetMonitor {
             match allowed {
                 Ok(allowed) => allowance = allowance.min(allowed),
                 Err(PaceHold::Passing(why)) => {
-                    hold = hold.or_else(|| Some(TargetPermit::Wait(describe_wait(exit, rule, &why))));
+                    hold = hold.or_else(|| Some(to_wait(exit, rule, &why)));
                 }
                 Err(PaceHold::Unmeasured(why)) => {
                     let why =
@@ -420,16 +426,18 @@ impl TargetMonitor {
     }
 }
 
-fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
+fn to_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> TargetPermit {
     let why = match rule {
         PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } => why.to_owned(),
         // Consumers make no room in the replayed queue.
-        PaceRule::DuplicateRoom { .. } => return format!("{why}: {}", exit.remedies()),
+        PaceRule::DuplicateRoom { .. } => {
+            return TargetPermit::Blocked(format!("{why}: {}", exit.remedies()));
+        }
         PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. } | PaceRule::Temporary(_) => {
             format!("{}; {why}", exit.cause)
         }
     };
-    format!("{why}: wait for the consumers, or {}", exit.remedies())
+    TargetPermit::Wait(format!("{why}: wait for the consumers, or {}", exit.remedies()))
 }
 
 fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {

@@ -69,6 +69,19 @@ pub struct QueueDepth {
     pub is_delayed: bool,
 }
 
+impl QueueDepth {
+    /// An upper bound for the ready and unacknowledged messages, which is more current than the statistics. `None`
+    /// unless each unacknowledged message takes a place in the prefetch of a known consumer.
+    pub fn max_unfinished(self, statistics: &QueueStatistics) -> Option<u64> {
+        let is_bounded = !self.is_delayed
+            && statistics.consumers == Some(self.consumers)
+            && !statistics.has_auto_acknowledgement
+            && !statistics.is_polled
+            && !statistics.has_delayed_retries;
+        statistics.prefetch.filter(|prefetch| is_bounded && *prefetch < u64::MAX)?.checked_add(self.ready)
+    }
+}
+
 /// A queue that can't be counted has no entry.
 pub type QueueDepths = BTreeMap<String, QueueDepth>;
 

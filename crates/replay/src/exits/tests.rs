@@ -516,5 +516,21 @@ fn messages_in_flight_fit_into_a_dlq_that_drops_its_head(
     let mut permit = |ready| monitor.permit(&depths(&[("dead", ready), ("work", 0)]), run, Duration::ZERO);
 
     assert_eq!(permit(3), TargetPermit::Allows(7));
-    assert!(matches!(permit(10), TargetPermit::Wait(why) if why.contains("can push out others")));
+    assert!(matches!(permit(10), TargetPermit::Blocked(why) if why.contains("can push out others")));
+}
+
+#[rstest]
+#[case::known_consumers(|_: &mut QueueStatistics| (), Some(27))]
+#[case::unlimited(|all: &mut QueueStatistics| all.prefetch = Some(u64::MAX), None)]
+#[case::new_consumer(|all: &mut QueueStatistics| all.consumers = Some(1), None)]
+#[case::polled(|all: &mut QueueStatistics| all.is_polled = true, None)]
+#[case::no_acknowledgements(|all: &mut QueueStatistics| all.has_auto_acknowledgement = true, None)]
+#[case::delayed_retries(|all: &mut QueueStatistics| all.has_delayed_retries = true, None)]
+fn prefetch_bounds_the_unfinished_messages_only_if_it_holds_them_all(
+    #[case] change: fn(&mut QueueStatistics),
+    #[case] wanted: Option<u64>,
+) {
+    let mut statistics = QueueStatistics { consumers: Some(2), prefetch: Some(20), ..Default::default() };
+    change(&mut statistics);
+    assert_eq!(QueueDepth { ready: 7, consumers: 2, is_delayed: false }.max_unfinished(&statistics), wanted);
 }

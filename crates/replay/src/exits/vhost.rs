@@ -34,6 +34,8 @@ pub struct QueueStatistics {
     pub delivered_per_second: f64,
     /// Whether a client polls the queue with `basic.get`.
     pub is_polled: bool,
+    /// Whether the queue hides a requeued message for a while.
+    pub has_delayed_retries: bool,
 }
 
 /// The declarations of a vhost, and the statistics of some of its queues.

@@ -14,6 +14,7 @@ pub(crate) const WORDS: BrokerWords = BrokerWords {
     delete: "discard",
     deleted: "discarded",
     in_queue: "among the dead letters",
+    finished: "committed",
 };
 
 pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {

@@ -10,7 +10,7 @@ use crate::exits::{ExitEffect, PaceRule, TargetExit, TargetExits, TargetPermit};
 pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<PreflightFinding> {
     let mut findings = Vec::from_iter(exits.exits.iter().filter_map(to_finding));
     match permit {
-        TargetPermit::Wait(why) => {
+        TargetPermit::Wait(why) | TargetPermit::Blocked(why) => {
             let message = format!("the replay would wait now, because {why}");
             findings.push(PreflightFinding::new(Warning, FindingCode::TargetWaits, message));
         }

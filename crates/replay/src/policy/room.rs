@@ -10,7 +10,7 @@ use crate::engine::{MIN_CHECK_INTERVAL, TargetQueueState};
 use crate::exits::TargetPermit;
 use crate::settings::RunGuard;
 
-/// How long the run waits for consumers to make room before it reports a pause, and checks less often.
+/// How long the run waits for consumers to make room before it reports that, and checks less often.
 const SHORT_WAIT: Duration = Duration::from_secs(2);
 /// How long a run holds its messages while it waits for the target. Then it requeues them and releases the queue.
 pub(super) const MAX_HOLD: Duration = Duration::from_secs(10);
@@ -20,12 +20,20 @@ const EXPIRY_INTERVAL: Duration = Duration::from_millis(100);
 const MIN_UNCONSUMED: u64 = 20;
 const MAX_UNCONSUMED: u64 = 500;
 
+/// Why the target must get no messages.
+#[derive(Debug)]
+struct TargetHold {
+    why: String,
+    since: Duration,
+    /// False if consumers only have to make room.
+    is_problem: bool,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct TargetRoom {
     /// The number of moved messages up to which the last check permits the run.
     permitted: u64,
-    /// Why the target must get no messages, and since when.
-    problem: Option<(String, Duration)>,
+    hold: Option<TargetHold>,
     /// Since when the target has no room.
     waiting_since: Option<Duration>,
     has_short_ttl: bool,
@@ -38,8 +46,9 @@ impl Policy for TargetRoom {
             return Permit::End(ReplayOutcome::Stopped(why.clone()));
         }
         let quick_checks = (self.has_short_ttl && self.waiting_since.is_some()).then_some(EXPIRY_INTERVAL);
-        if let Some((why, since)) = &self.problem {
+        if let Some(TargetHold { why, since, is_problem }) = &self.hold {
             return Permit::Wait(Wait {
+                is_pause: *is_problem,
                 releases_at: if situation.pass.is_idle { situation.now } else { *since + MAX_HOLD },
                 check_interval: quick_checks.or(Some(Wait::CHECK_INTERVAL)),
                 ..Wait::pause(why, None)
@@ -82,20 +91,22 @@ impl TargetRoom {
             report.target.and_then(|target| describe_problem(target, moved, &controls.guard, facts));
         let waiting_since = self.waiting_since.take().unwrap_or(now);
         self.permitted = 0;
-        let problem = match observation.map_or(TargetPermit::Allows(u64::MAX), |seen| seen.permit.clone()) {
+        let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |seen| seen.permit.clone());
+        let is_problem = problem.is_some() || !matches!(permit, TargetPermit::Wait(_));
+        let why = match permit {
             TargetPermit::Allows(allowance) => {
                 self.permitted = moved.saturating_add(allowance);
                 problem
             }
-            TargetPermit::Wait(why) | TargetPermit::Unmeasured(why) => {
+            TargetPermit::Wait(why) | TargetPermit::Blocked(why) | TargetPermit::Unmeasured(why) => {
                 self.waiting_since = Some(waiting_since);
-                problem.or((now >= waiting_since + SHORT_WAIT || self.problem.is_some()).then_some(why))
+                problem.or((now >= waiting_since + SHORT_WAIT || self.hold.is_some()).then_some(why))
             }
             TargetPermit::Unsafe(why) => Some(why),
             TargetPermit::End(why) => Some(self.stop_reason.insert(why).clone()),
         };
-        let since = self.problem.as_ref().map_or(now, |(_, since)| *since);
-        self.problem = problem.map(|why| (why, since));
+        let since = self.hold.as_ref().map_or(now, |hold| hold.since);
+        self.hold = why.map(|why| TargetHold { why, since, is_problem });
     }
 }
 

@@ -7,7 +7,7 @@ use super::state::PartPhase;
 use super::{Run, Stage};
 use crate::engine::CommandNumber;
 use crate::exits::RunDepth;
-use crate::policy::Notice;
+use crate::policy::{MAX_SILENT_WAIT, Notice};
 use crate::results::replay_guard::DepthCheck;
 
 #[derive(Debug)]
@@ -21,6 +21,7 @@ pub(super) struct PendingCheck {
 struct PartAtCheck {
     index: usize,
     moved: u64,
+    sent: u64,
     replayed: u64,
     finished: u64,
     has_finished_all: bool,
@@ -50,6 +51,7 @@ impl Run {
             check.parts.push(PartAtCheck {
                 index,
                 moved: part.moved(),
+                sent: part.evidence.sent(),
                 replayed,
                 finished,
                 has_finished_all,
@@ -101,6 +103,12 @@ impl Run {
         part.needs_progress = needs_progress;
         part.evidence.loses_failures = loses_failures;
         part.evidence.elsewhere.record(&other_queues);
+        // A message that has expired would look like a finished one.
+        if let Some(bound) = report.observation.as_ref().and_then(|observation| observation.max_unfinished)
+            && !needs_progress
+        {
+            part.evidence.on_target_counted(before.sent, bound);
+        }
         if part.is_moving() {
             let depth = DepthCheck { moved: before.replayed, ..depth };
             part.notify(
@@ -110,7 +118,7 @@ impl Run {
         }
     }
 
-    /// A pause that observes nothing needs no samples.
+    /// A pause needs samples only while the consumers advance. A run that ends in it then knows their results.
     pub(super) fn request_samples(&mut self, now: Duration) {
         let is_over = match &self.stage {
             Stage::Moving | Stage::Settling(_) => false,
@@ -120,7 +128,9 @@ impl Run {
         let is_suspended = self.controls.pause.is_some() && self.engine.pass_state().is_idle;
         for (index, part) in self.parts.iter_mut().enumerate() {
             let is_paused = part.state.findings.next_test.is_some() || is_suspended;
-            let is_idle = is_over || (is_paused && part.state.activity.phase != PartPhase::AwaitingResults);
+            let is_quiet = part.state.activity.phase != PartPhase::AwaitingResults
+                && now >= part.evidence.consumers().last_advance() + MAX_SILENT_WAIT;
+            let is_idle = is_over || (is_paused && is_quiet);
             if !is_idle
                 && part.follows_consumers(&self.controls)
                 && part.evidence.next_sample().is_some_and(|time| self.output.is_due(time, now))

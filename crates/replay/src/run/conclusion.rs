@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::event::{CountUrgency, RemainingMessages, ReturnQuery, RunCommand, RunObservation};
+use super::event::{
+    CountUrgency, CountedReturns, RemainingMessages, ReturnQuery, RunCommand, RunObservation,
+};
 use super::final_wait::FinalWait;
 use super::state::{FinalCheck, PartActivity, PartEnd, PartPhase, PartResult};
 use super::{Run, Stage};
-use crate::count::Count;
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
 
 /// The time between two attempts to count the returns.
@@ -195,22 +196,23 @@ impl Run {
         self.output.observe(RunObservation::FinalReturns { queries, urgency });
     }
 
-    pub(super) fn on_final_returns_counted(&mut self, counts: Result<Vec<Count>, String>, now: Duration) {
+    pub(super) fn on_final_returns_counted(&mut self, counts: Vec<CountedReturns>, now: Duration) {
         let Stage::Concluding(conclusion) = &mut self.stage else { return };
         let ConclusionStep::Counting(parts) = &mut conclusion.step else { return };
-        match counts {
-            Ok(counts) => {
-                let parts = std::mem::take(parts);
-                self.end_with_counts(&parts, counts, now);
-            }
-            Err(why) => {
-                conclusion.step = ConclusionStep::Waiting { count_at: now + RETRY_DELAY, obstacle: Some(why) }
-            }
+        let parts = std::mem::take(parts);
+        self.end_with_counts(&parts, counts, now);
+    }
+
+    pub(super) fn on_final_count_postponed(&mut self, why: String, now: Duration) {
+        if let Stage::Concluding(Conclusion { step: step @ ConclusionStep::Counting(_), .. }) =
+            &mut self.stage
+        {
+            *step = ConclusionStep::Waiting { count_at: now + RETRY_DELAY, obstacle: Some(why) };
         }
     }
 
     /// `counts` are the returns of the `counted` parts.
-    fn end_with_counts(&mut self, counted: &[usize], counts: Vec<Count>, now: Duration) {
+    fn end_with_counts(&mut self, counted: &[usize], counts: Vec<CountedReturns>, now: Duration) {
         let Stage::Concluding(conclusion) = std::mem::replace(&mut self.stage, Stage::Ended) else { return };
         let mut counts = std::collections::BTreeMap::from_iter(counted.iter().copied().zip(counts));
         for wait in &conclusion.waits {

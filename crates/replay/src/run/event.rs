@@ -46,8 +46,10 @@ pub enum RunEvent {
         depth: Option<u64>,
         problem: Option<String>,
     },
-    /// The answer to [`RunObservation::FinalReturns`], or why another attempt must follow.
-    FinalReturnsCounted(Result<Vec<Count>, String>),
+    /// The answer to [`RunObservation::FinalReturns`].
+    FinalReturnsCounted(Vec<CountedReturns>),
+    /// Another attempt must follow, for this reason.
+    FinalCountPostponed(String),
     /// Pace, guard or pause have changed, or the run is cancelled.
     ControlsChanged(ReplayControls),
     /// Send the test messages now, if the replay guard has paused the run.
@@ -143,8 +145,14 @@ pub struct ReturnQuery {
 #[derive(Clone, Debug)]
 pub struct CountedReturns {
     pub returned: Count,
-    /// Dead letters that resemble moved messages. They can pause a run, but don't prove that it has failed.
+    /// Dead letters that may be moved messages. They can pause a run, but don't prove that it has failed.
     pub suspected: u64,
+}
+
+impl CountedReturns {
+    pub fn of(returned: Count) -> Self {
+        Self { returned, suspected: 0 }
+    }
 }
 
 /// What the end of a run has found out about one part.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::event::{Output, RemainingMessages, RunObservation};
+use super::event::{CountedReturns, Output, RemainingMessages, RunObservation};
 use super::part::Part;
 use super::state::{FinalCheck, PartActivity, PartPhase};
 use crate::count::Count;
@@ -163,10 +163,16 @@ impl FinalWait {
     }
 
     /// `counted` is `None` if the queues were not read.
-    pub(super) fn finish(&self, part: &mut Part, counted: Option<Count>, now: Duration) -> FinalCheck {
+    pub(super) fn finish(
+        &self,
+        part: &mut Part,
+        counted: Option<CountedReturns>,
+        now: Duration,
+    ) -> FinalCheck {
         let unread =
             || Count::unknown(self.exemption.as_deref().unwrap_or("the replay has ended before the count"));
-        let mut returned = counted.unwrap_or_else(unread);
+        let CountedReturns { mut returned, suspected } =
+            counted.unwrap_or_else(|| CountedReturns::of(unread()));
         if let Some(total) = returned.complete() {
             part.evidence.on_returns_counted(total, 0);
         }
@@ -185,6 +191,7 @@ impl FinalWait {
         FinalCheck {
             moved: part.replayed(),
             returned,
+            suspected,
             unfinished,
             grade: part.evidence.grade(),
             has_undelivered: part.evidence.has_undelivered(),

@@ -68,7 +68,9 @@ impl Run {
         part.handed_over = Some(now);
         part.flow.has_left_pass = self.engine.pass_state().is_moving;
         part.state.rate = 0.0;
-        let why = Some(format!("the other {} are replayed first", part.facts.words().work_queues));
+        let others = part.facts.words().work_queues;
+        let why =
+            Some(format!("the other {others} are replayed first, each until its deadline at the latest"));
         part.state.activity =
             PartActivity { phase: PartPhase::Paused, why, until: None, has_released_queue: false };
     }

@@ -147,6 +147,7 @@ impl Run {
                 self.on_released_queue_counted(part, depth, problem, now)
             }
             RunEvent::FinalReturnsCounted(counts) => self.on_final_returns_counted(counts, now),
+            RunEvent::FinalCountPostponed(why) => self.on_final_count_postponed(why, now),
             RunEvent::ControlsChanged(controls) => self.controls = controls,
             RunEvent::TestRequested => self.notify_moving_parts(&Notice::TestRequested, now),
             RunEvent::Stop => self.is_stopping = true,

@@ -67,6 +67,8 @@ pub struct PartResult {
 pub struct FinalCheck {
     pub moved: u64,
     pub returned: Count,
+    /// Further dead letters that may be moved messages.
+    pub suspected: u64,
     /// The moved messages that are not known to have left the target. Returns can be among them.
     pub unfinished: u64,
     /// What it means that the others have left it.

@@ -107,7 +107,9 @@ impl Run {
         let allowance = match permit {
             Permit::Move(allowance) => *allowance,
             Permit::Wait(wait) => Allowance {
-                check_interval: wait.check_interval.filter(|_| wait.is_pause),
+                check_interval: wait
+                    .check_interval
+                    .filter(|interval| wait.is_pause || *interval < Wait::CHECK_INTERVAL),
                 ..Allowance::of(0)
             },
             Permit::Read(_) | Permit::End(_) => Allowance::of(0),

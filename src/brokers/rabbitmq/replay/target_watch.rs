@@ -9,8 +9,8 @@ use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::engine::TargetObservation;
 use redrive_replay::exits::{
-    ExitQuery, OutgoingMessages, QueueDepths, QueueStatistics, RouteOutages, RunDepth, TargetExits,
-    TargetMonitor, TargetPermit, UnverifiedExits, VhostState, list_exits,
+    ExitQuery, OutgoingMessages, QueueDepth, QueueDepths, QueueStatistics, RouteOutages, RunDepth,
+    TargetExits, TargetMonitor, TargetPermit, UnverifiedExits, VhostState, list_exits,
 };
 use redrive_replay::message::Outgoing;
 use redrive_topology::observed::BrokerFacts;
@@ -25,7 +25,7 @@ use crate::brokers::rabbitmq::Management;
 use crate::brokers::rabbitmq::management::IN_FLIGHT;
 
 const COLUMNS: &str =
-    "?columns=messages,messages_unacknowledged,message_bytes,consumer_details,message_stats";
+    "?columns=messages,messages_unacknowledged,message_bytes,consumer_details,message_stats,delayed_retry";
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -222,6 +222,11 @@ impl TargetWatch {
         self.monitor().permit(depths, run, self.0.began.elapsed())
     }
 
+    /// An upper bound for the messages of a queue. Its statistics can be seconds older.
+    pub(super) fn max_unfinished(&self, queue: &str, depth: QueueDepth) -> Option<u64> {
+        depth.max_unfinished(self.monitor().statistics(queue)?)
+    }
+
     /// As [`Self::permit`], for a running replay.
     pub(super) fn observe(&self, depths: &QueueDepths, run: RunDepth) -> TargetObservation {
         let mut monitor = self.monitor();
@@ -313,5 +318,6 @@ fn to_statistics(columns: &Value) -> QueueStatistics {
         handled_per_second: rate("ack_details") + without_acknowledgement,
         delivered_per_second: rate("deliver_get_details"),
         is_polled: rate("get_empty_details") > 0.0,
+        has_delayed_retries: columns["delayed_retry"].as_str().is_some_and(|setting| setting != "disabled"),
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::engine::TargetObservation;
 use redrive_replay::exits::{OutgoingMessages, RunDepth};
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::facts::QueueKind;
@@ -16,8 +17,8 @@ use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
 use super::session::{Session, SessionSettings};
 use crate::brokers::interface::{
-    BrokerError, ExitWatch, PlanCheck, ScanError, SessionOutput, TargetCheck, TargetReport, Transfer,
-    TransferFacts, TransferSession,
+    BrokerError, CountedQueue, ExitWatch, PlanCheck, ScanError, SessionOutput, TargetCheck, TargetReport,
+    Transfer, TransferFacts, TransferSession,
 };
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
 
@@ -106,11 +107,17 @@ impl TargetCheck for AmqpTransfer {
     ) -> BoxFuture<'a, Result<TargetReport, BrokerError>> {
         Box::pin(async move {
             let mut report = TargetReport::default();
+            let mut max_unfinished = None;
             if let Some(name) = &self.target {
-                report.target = Some(session.count_queue(name).await?.into_target_state(name));
+                let counted = session.count_queue(name).await?;
+                if let (CountedQueue::Counted(depth), Some(exits)) = (&counted, &self.exits) {
+                    max_unfinished = exits.watch.max_unfinished(name, *depth);
+                }
+                report.target = Some(counted.into_target_state(name));
             }
             if let Some(exits) = &self.exits {
-                report.observation = Some(exits.observe(session, run).await?);
+                report.observation =
+                    Some(TargetObservation { max_unfinished, ..exits.observe(session, run).await? });
             }
             Ok(report)
         })

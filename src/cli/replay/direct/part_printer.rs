@@ -4,8 +4,10 @@ use super::joint_progress::JointProgress;
 use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::direct_replay::{DirectReplay, PartObserver, request_name};
 use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::result_view::ResultView;
 use crate::cli::print;
 use crate::cli::replay::follow::Screen;
+use crate::cli::replay::result_table::{answer_line, result_table};
 use crate::cli::replay::short_text::{ReplayText, TextLength};
 use crate::cli::replay::{Ending, ReplayArguments, text};
 use crate::resources::conditions::ReplayReason;
@@ -18,6 +20,8 @@ pub(super) struct PartPrinter<'a> {
     screen: Option<Screen>,
     /// Set while parts move together.
     joint: Option<JointProgress>,
+    /// Each part, with its result once it has ended.
+    parts: Vec<DlqReplay>,
     /// Whether a part has passed the checks at its start.
     pub(super) has_started: bool,
     /// The target and the result of each part that has not completed.
@@ -38,9 +42,20 @@ impl<'a> PartPrinter<'a> {
             queue,
             screen: None,
             joint: None,
+            parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
             has_started: false,
             incomplete: Vec::new(),
             with_failures: Vec::new(),
+        }
+    }
+
+    /// Prints the result of all parts together, if there are several.
+    pub(super) fn print_sum(&self) {
+        let words = self.direct.capabilities().words;
+        if let Some(view) = ResultView::of_parts(&self.parts, words) {
+            let heading = format!("\nAll {} {}\n", self.parts.len(), words.work_queues);
+            let sum = heading + &answer_line(&view) + result_table(&view).trim_end() + "\n";
+            print(&text::wrap_for(&std::io::stdout(), sum));
         }
     }
 
@@ -104,6 +119,8 @@ impl PartObserver for PartPrinter<'_> {
         let words = capabilities.words;
         self.screen = None;
         self.note_result(index, summary.result);
+        self.parts[index] = replay.clone();
+        self.parts[index].status.get_or_insert_default().summary = Some(summary.clone());
         self.has_started |= Ending::of(summary.result) != Ending::Refused;
         self.with_failures.extend((summary.returned > Some(0)).then(|| request_name(replay)));
         let shown = ReplayText { length: self.arguments.text_length(), ..ReplayText::default() };

@@ -153,7 +153,12 @@ impl JointRun {
         member.worker.pause(&format!("the replay reads the {} again", words.queue));
         let (part, result) = Box::pin(member.worker.run_alone(part, self.to_trail(&member.subject))).await;
         member.save(result).await;
-        self.members.values_mut().for_each(|(_, other)| other.on_moved_by_others(part.moved() - before));
+        self.on_moved_by_others(part.moved() - before);
+    }
+
+    /// Takes the number of messages that another part has moved out of the queue.
+    pub(crate) fn on_moved_by_others(&mut self, count: u64) {
+        self.members.values_mut().for_each(|(_, part)| part.on_moved_by_others(count));
     }
 }
 

@@ -35,7 +35,8 @@ impl<'a> Driver<'a> {
     }
 
     pub(super) fn observe(&mut self, observation: RunObservation) {
-        let (host, findings) = (self.host, self.surveyed.0.clone());
+        let host = self.host;
+        let findings = self.surveyed.0.clone();
         if let RunObservation::Survey(_) = observation {
             return self.begin_scan(|stop| async move {
                 Ok(vec![host.observe(observation, findings, stop).await?])
@@ -55,7 +56,7 @@ impl<'a> Driver<'a> {
             let Some(link) = link else { return Ok(vec![RunEvent::ReturnsCounted(None)]) };
             Ok(count_in_session(&*link, needs_lock, &parts, host, &stop).await.unwrap_or_else(|error| {
                 tracing::warn!(%error, "the messages that failed again can't be counted");
-                let unknown = CountedReturns { returned: Count::unknown(error.to_string()), suspected: 0 };
+                let unknown = CountedReturns::of(Count::unknown(error.to_string()));
                 vec![RunEvent::ReturnsCounted(Some(vec![unknown; parts.len()]))]
             }))
         });
@@ -67,7 +68,8 @@ impl<'a> Driver<'a> {
         F: Future<Output = Result<Vec<RunEvent>, ScanError>> + Send + 'a,
     {
         let stop = self.scan.insert(CancellationToken::new()).clone();
-        let (released, scan) = (self.opening.released(), Box::pin(scan(stop.clone())));
+        let released = self.opening.released();
+        let scan = Box::pin(scan(stop.clone()));
         let scan = async move {
             tokio::select! {
                 result = released.then(|()| scan) => result,

@@ -69,6 +69,8 @@ impl Application {
         }
         if scenario.has_offsets() {
             broker.count_offsets(WORK_QUEUE, 1);
+        } else if scenario.has_statistics() {
+            broker.report_prefetch(WORK_QUEUE, (scenario.workers * scenario.prefetch).into());
         }
         for _ in 0..scenario.backlog {
             broker.publish(WORK_QUEUE, application.create_message());
@@ -146,13 +148,11 @@ impl Application {
     async fn report(self: Arc<Self>) {
         let Scenario { seed, evidence, .. } = self.scenario;
         let offset = choose(seed, "offset", &[0, 1, 2, 3, 4]);
-        let has_statistics =
-            matches!(evidence, Evidence::Statistics(_) | Evidence::ResetCounters | Evidence::NoCounters);
         for second in 0_u64.. {
             if self.scenario.has_ttl() {
                 self.broker.drop_expired(WORK_QUEUE);
             }
-            if has_statistics && second % 5 == offset {
+            if self.scenario.has_statistics() && second % 5 == offset {
                 self.broker.report_depth(WORK_QUEUE);
             }
             match evidence {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use redrive_replay::cause::Cause;
+use redrive_replay::settings::thresholds::STATISTICS_INTERVAL;
 use rstest::rstest;
 
 use super::application::ERROR_TYPE;
@@ -78,24 +80,28 @@ fn result_is_true(run: &SimulatedReplay) -> bool {
 }
 
 fn table_is_true(run: &SimulatedReplay) -> bool {
-    let total = |count: fn(&CauseResult) -> i64| run.progress.causes.iter().map(count).sum::<i64>();
-    let successes: i64 = run.record.succeeded.values().sum();
-    let is_within_cause =
-        |cause: &CauseResult| cause.succeeded + cause.committed + cause.failed_again <= cause.replayed;
-    total(|cause| cause.replayed) == run.progress.replayed
-        && total(|cause| cause.succeeded) <= successes
-        && total(|cause| cause.failed_again) <= run.failed()
-        && run.progress.causes.iter().all(is_within_cause)
+    let is_true = |row: &CauseResult| {
+        let is_of_row = |number: &u32| {
+            let error_type = Some(Scenario::cause_of(*number).to_owned());
+            row.id == Some(Cause::Error { error_type, pattern: None }.id())
+        };
+        let succeeded = run.record.succeeded.iter().filter(|(number, _)| is_of_row(number));
+        let failed = run.record.failed.iter().filter(|number| is_of_row(number)).count();
+        row.succeeded <= succeeded.map(|(_, count)| count).sum()
+            && row.failed_again <= failed as i64
+            && row.succeeded + row.committed + row.failed_again <= row.replayed
+    };
+    let rows = &run.progress.causes;
+    rows.iter().map(|row| row.replayed).sum::<i64>() == run.progress.replayed && rows.iter().all(is_true)
 }
 
 fn waits_are_explained(run: &SimulatedReplay) -> bool {
     run.history.iter().filter(|progress| progress.outcome.is_none()).all(|progress: &ReplayProgress| {
         let Some(why) = &progress.message else { return progress.state != Some(ProgressState::Paused) };
-        let is_ordinary = why.starts_with("waiting for the result");
-        // A part that waits for its turn follows the other parts, each of which has an end.
-        let has_end = why.ends_with("are replayed first")
-            || why.contains(" at the latest")
-            || progress.next_test.is_some();
+        let is_ordinary = ["waiting for the result", "wait for the consumers", "nearly full"]
+            .iter()
+            .any(|words| why.contains(words));
+        let has_end = why.contains(" at the latest") || progress.next_test.is_some();
         has_end && !(is_ordinary && progress.state == Some(ProgressState::Paused))
     })
 }
@@ -184,6 +190,30 @@ fn missing_evidence_doubles_the_permitted_number_every_two_minutes(
     });
     assert_eq!(run.progress.replayed, 400, "{run}");
     assert!(run.says("not verified"), "{run}");
+}
+
+#[rstest]
+#[case::small_prefetch(10, false)]
+#[case::large_prefetch(100, true)]
+fn late_statistics_hold_up_only_a_consumer_that_can_take_a_whole_sample(
+    #[case] prefetch: u32,
+    #[case] is_held_up: bool,
+) {
+    let run = run_one(Scenario {
+        dead_letters: 1_000,
+        prefetch,
+        evidence: Evidence::Statistics(5),
+        ..Scenario::quiet(Mode::Plain, Failures::None)
+    });
+    let waited = run.took - run.idled - Duration::from_secs(10);
+    assert_eq!(waited > STATISTICS_INTERVAL, is_held_up, "{run}");
+}
+
+#[test]
+fn slow_but_healthy_consumer_gets_the_rest_before_the_deadline() {
+    let job = Duration::from_secs(15);
+    let run = run_one(Scenario { dead_letters: 400, job, ..Scenario::quiet(Mode::Plain, Failures::None) });
+    assert!(run.progress.replayed == 400 && run.says("to meet the deadline"), "{run}");
 }
 
 #[rstest]

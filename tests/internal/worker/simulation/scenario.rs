@@ -200,6 +200,10 @@ impl Scenario {
         matches!(self.evidence, Evidence::Commits(_) | Evidence::EarlyCommits)
     }
 
+    pub(super) fn has_statistics(&self) -> bool {
+        matches!(self.evidence, Evidence::Statistics(_) | Evidence::ResetCounters | Evidence::NoCounters)
+    }
+
     pub(super) fn has_ttl(&self) -> bool {
         matches!(self.limit, TargetLimit::Ttl(_) | TargetLimit::RaisedTtl(_))
     }

@@ -242,7 +242,9 @@ impl ExpiringRun {
                 RunEvent::ReleasedQueueCounted { part, depth: Some(self.ready_dead_letters), problem: None }
             }
             RunCommand::Observe(RunObservation::FinalReturns { .. }) => {
-                RunEvent::FinalReturnsCounted(Ok(vec![crate::count::Count::Complete(0)]))
+                RunEvent::FinalReturnsCounted(vec![crate::run::CountedReturns::of(
+                    crate::count::Count::Complete(0),
+                )])
             }
             RunCommand::End => {
                 self.end = self.engine.parts()[0].end().map(|end| match end {

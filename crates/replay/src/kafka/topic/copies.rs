@@ -109,7 +109,14 @@ impl MovedCopies {
         let ready = group.lag.max(unfinished);
         // Nothing shows whether a client commits before its work or after it.
         let grade = if self.has_late_failure { EvidenceGrade::Contradicted } else { EvidenceGrade::Hint };
-        QueuePosition { ready, order: QueueOrder::Offsets(offsets), grade, ..QueuePosition::default() }
+        let returned = self.returned.len() as u64;
+        QueuePosition {
+            ready,
+            order: QueueOrder::Offsets(offsets),
+            grade,
+            returned,
+            ..QueuePosition::default()
+        }
     }
 }
 

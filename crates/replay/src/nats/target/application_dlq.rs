@@ -150,7 +150,7 @@ impl ConsumerTarget {
     pub(super) fn duplicate_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
         match self.find_duplicate_exit(query, subjects) {
             Some((exit, _)) if self.check_dlq_duplicates(query, subjects).is_none() => {
-                TargetPermit::Wait(exit.refusal())
+                TargetPermit::Blocked(exit.refusal())
             }
             _ => TargetPermit::Allows(u64::MAX),
         }

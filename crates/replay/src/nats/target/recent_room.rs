@@ -28,7 +28,7 @@ impl ConsumerTarget {
 
     pub(super) fn recent_permit(&self, subjects: &OutgoingSubjects) -> TargetPermit {
         match self.count_recent_room(subjects) {
-            Some(0) => TargetPermit::Wait(self.describe_full_recent()),
+            Some(0) => TargetPermit::Blocked(self.describe_full_recent()),
             room => TargetPermit::Allows(room.unwrap_or(u64::MAX)),
         }
     }

@@ -114,6 +114,8 @@ pub struct ConsumerProgress {
     /// The messages whose first attempt is over.
     certainly_tried: NumberHistory,
     presumably_tried: NumberHistory,
+    /// The moved messages for which the target has had no room since, by a count that is newer than the samples.
+    displaced: u64,
     /// The depth of the target and its retry queues.
     total: NumberHistory,
     /// The part of that depth which is above the earlier depths.
@@ -140,6 +142,7 @@ impl ConsumerProgress {
             moved: NumberHistory::default(),
             certainly_tried: NumberHistory::default(),
             presumably_tried: NumberHistory::default(),
+            displaced: 0,
             total: NumberHistory::default(),
             growth: NumberHistory::default(),
             last_growth: 0,
@@ -200,6 +203,11 @@ impl ConsumerProgress {
         self.target.last_advance()
     }
 
+    /// Takes an upper bound for the depth of the target, as a hint. `moved` must be from before it was counted.
+    pub fn record_max_unfinished(&mut self, moved: u64, max_unfinished: u64) {
+        self.displaced = self.displaced.max(moved.saturating_sub(max_unfinished));
+    }
+
     /// `moved` and `now` must be from before the sample was read.
     pub fn record(&mut self, moved: u64, sample: &ProgressSample, now: Duration) {
         let retrying = sample.retrying();
@@ -209,7 +217,7 @@ impl ConsumerProgress {
         self.has_seen_retries |= retrying > 0;
         self.moved.record(moved, now);
         self.certainly_tried.record(self.target.finished.certain, now);
-        self.presumably_tried.record(self.target.finished.presumed, now);
+        self.presumably_tried.record(self.target.finished.presumed.max(self.displaced), now);
         self.total.record(sample.target.depth() + retrying, now);
         self.last_growth = self.target_growth(sample) + retrying.saturating_sub(self.retries.first);
         self.growth.record(self.last_growth, now);

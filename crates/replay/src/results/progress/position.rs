@@ -25,6 +25,8 @@ pub struct QueuePosition {
     pub has_priorities: bool,
     /// The counter of all deliveries, including repeated ones. It is late, can restart, and can be missing.
     pub deliveries: Option<u64>,
+    /// The moved messages that are known to be dead letters again. That holds at any grade.
+    pub returned: u64,
 }
 
 /// What it means that a message is no longer among the unfinished ones. The grade of a run only falls.

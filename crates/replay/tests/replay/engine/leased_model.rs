@@ -268,7 +268,7 @@ impl LeasedReplay {
                 parts: vec![Default::default()],
             },
             RunCommand::Observe(RunObservation::FinalReturns { .. }) => {
-                RunEvent::FinalReturnsCounted(Ok(vec![Count::Complete(0)]))
+                RunEvent::FinalReturnsCounted(vec![CountedReturns::of(Count::Complete(0))])
             }
             RunCommand::Observe(RunObservation::ReleasedQueue(part)) => {
                 RunEvent::ReleasedQueueCounted { part, depth: Some(self.count()), problem: None }

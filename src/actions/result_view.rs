@@ -28,7 +28,7 @@ pub(crate) struct ResultRow {
     pub(crate) errors: Vec<CauseCount>,
     pub(crate) unknown: i64,
     pub(crate) stayed: i64,
-    pub(crate) why_stayed: Option<String>,
+    reasons_for_staying: Vec<String>,
 }
 
 impl ResultRow {
@@ -46,7 +46,7 @@ impl ResultRow {
             errors: results.iter().flat_map(|result| result.errors.clone()).collect(),
             unknown: replayed - finished - failed_again,
             stayed: (selected - replayed).max(0),
-            why_stayed: None,
+            reasons_for_staying: Vec::new(),
         }
     }
 
@@ -63,10 +63,15 @@ impl ResultRow {
                 None => self.errors.push(error),
             }
         }
-        self.why_stayed = match (self.why_stayed.take(), other.why_stayed) {
-            (Some(first), Some(second)) if !first.contains(&second) => Some(format!("{first}, or {second}")),
-            (first, second) => first.or(second),
-        };
+        for reason in other.reasons_for_staying {
+            if !self.reasons_for_staying.contains(&reason) {
+                self.reasons_for_staying.push(reason);
+            }
+        }
+    }
+
+    pub(crate) fn why_stayed(&self) -> Option<String> {
+        (!self.reasons_for_staying.is_empty()).then(|| self.reasons_for_staying.join(", or "))
     }
 
     /// The summary without its error text.
@@ -124,7 +129,7 @@ impl ResultView {
         rows.push(ResultRow::new(None, "other causes", unlisted, &others));
         rows.retain(|row| row.selected > 0);
         for row in rows.iter_mut().filter(|row| row.stayed > 0) {
-            row.why_stayed = Some(explain_staying(row, summary, words)).filter(|why| !why.is_empty());
+            row.reasons_for_staying = explain_staying(row, summary, words);
         }
         // A status has no error texts, but a plan without a cluster does.
         for error in rows.iter_mut().flat_map(|row| &mut row.errors) {
@@ -197,7 +202,7 @@ impl ResultView {
 }
 
 /// The summary has the reasons of all causes together.
-fn explain_staying(row: &ResultRow, summary: &ReplaySummary, words: BrokerWords) -> String {
+fn explain_staying(row: &ResultRow, summary: &ReplaySummary, words: BrokerWords) -> Vec<String> {
     let is_given_up = summary.result == ReplayReason::Stopped && row.still_fails();
     let explain = |reason| match reason {
         StayReason::NotReached if is_given_up => "not reached, as their cause still fails".to_owned(),
@@ -210,7 +215,7 @@ fn explain_staying(row: &ResultRow, summary: &ReplaySummary, words: BrokerWords)
     reasons.extend(summary.quarantined.map(|_| "quarantined".to_owned()));
     reasons
         .extend(summary.disappeared.or(summary.uncounted).map(|_| format!("no longer {}", words.in_queue)));
-    reasons.join(", or ")
+    reasons
 }
 
 #[cfg(test)]
@@ -264,6 +269,7 @@ mod tests {
         let view = ResultView::of_parts(&parts, BrokerWords::COMMON).unwrap();
         let rows = Vec::from_iter(view.rows.iter().map(|row| (row.selected, row.finished, row.stayed)));
         assert_eq!(rows, [(180, 120, 60), (180, 0, 175), (180, 0, 180)]);
+        assert_eq!(view.rows[2].why_stayed().unwrap(), "not reached before the end");
         let answer = view.answer(|count| count.to_string());
         assert_eq!(answer, "120 messages of ConnectionError succeeded; KeyError still fails.");
     }
@@ -299,7 +305,8 @@ mod tests {
     fn rows_add_up_and_explain_the_messages_that_stayed() {
         let rows = view(&[[60, 58, 0, 0], [5, 0, 0, 5]]).rows;
         assert!(rows.iter().all(|row| row.finished + row.failed_again + row.unknown + row.stayed == 60));
-        let reasons = Vec::from_iter(rows.iter().map(|row| row.why_stayed.as_deref()));
+        let reasons = Vec::from_iter(rows.iter().map(ResultRow::why_stayed));
+        let reasons = Vec::from_iter(reasons.iter().map(Option::as_deref));
         assert_eq!(
             reasons,
             [None, Some("not reached, as their cause still fails"), Some("not reached before the end")]

@@ -155,6 +155,7 @@ impl ConsoleReplay {
         .await;
         let mut direct = direct.map_err(|error| self.explain(&error, words))?;
         let mut warnings = direct.unplanned.warnings(SettingNames::Form(source.capabilities().kind), words);
+        warnings.extend(direct.unplanned.describe_above_limit(words));
         warnings.extend(
             self.ledger_warnings(&*broker.client(), &queue.name).await.map_err(|error| error.to_string())?,
         );

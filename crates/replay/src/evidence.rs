@@ -206,6 +206,7 @@ impl Evidence {
     /// Takes the total of a complete count of the moved messages that have failed again. `finished` is from before
     /// the count began.
     pub(crate) fn on_returns_counted(&mut self, returned: u64, finished: u64) {
+        self.progress.record_returns(returned, self.last_sample);
         let (earlier_finished, earlier_returned) = self.last_count;
         let new = returned.saturating_sub(earlier_returned);
         if new > self.sent.saturating_sub(earlier_finished) {
@@ -231,6 +232,18 @@ impl Evidence {
             EvidenceGrade::Hint | EvidenceGrade::Contradicted => {
                 self.corroborated.saturating_sub(self.duplicates)
             }
+        }
+    }
+
+    /// The number of moved messages up to which the run may go while a backlog can overtake them. Messages that hang fill
+    /// the prefetch, which stops the doubling. It ends once a sample beyond the `earlier` messages is certainly finished.
+    pub(crate) fn limit_behind_backlog(&self, earlier: u64, sample: u64) -> u64 {
+        let FinishedMessages { certain, presumed } = self.finished().beyond(earlier);
+        let (_, returned) = self.last_count;
+        let without_failure = presumed.saturating_sub(returned.saturating_sub(earlier));
+        match self.progress.may_be_overtaken() && certain < sample {
+            true => earlier + (presumed + without_failure).max(2 * sample),
+            false => u64::MAX,
         }
     }
 

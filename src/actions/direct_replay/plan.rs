@@ -159,9 +159,13 @@ impl PartPlanner {
         unplanned.may_lack_acl = self.surroundings.may_hide_queues;
         let of_selection = assignment.selection_findings(self.broker.words);
         let mut parts = Vec::new();
-        for (target, mut messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
-            messages.counter.add_unlisted(counts.read);
+        for (target, mut messages) in assignment.targets {
             let count = messages.fingerprints.len() as u64;
+            if messages.within_limit == 0 {
+                unplanned.above_limit += count;
+                continue;
+            }
+            messages.counter.add_unlisted(counts.read);
             let part = self.plan_part(open, parts.len() + 1, &target, messages, &coverage, stop).await?;
             if self.has_deleted_work_queue(&part) {
                 unplanned.deleted_targets.insert(target, count);

@@ -35,6 +35,8 @@ pub(crate) struct UnplannedMessages {
     pub(crate) schema_failure: Option<SchemaFailure>,
     /// Messages beyond the largest plan.
     pub(crate) too_many: u64,
+    /// Messages for the targets that get no share of the limit.
+    pub(super) above_limit: u64,
     /// Messages beyond the scan limit.
     pub(crate) unread: u64,
     /// Messages that other clients hold unacknowledged.
@@ -57,6 +59,17 @@ pub(crate) struct UnplannedMessages {
 }
 
 impl UnplannedMessages {
+    /// This is no warning, because the user has asked for the limit.
+    pub(crate) fn describe_above_limit(&self, words: BrokerWords) -> Option<String> {
+        let BrokerWords { messages, work_queues, .. } = words;
+        (self.above_limit > 0).then(|| {
+            format!(
+                "the selected {messages} of other {work_queues} are above the limit, and stay ({} in all)",
+                self.above_limit
+            )
+        })
+    }
+
     pub(crate) fn warnings(&self, names: SettingNames, words: BrokerWords) -> Vec<String> {
         let Self {
             without_queue,

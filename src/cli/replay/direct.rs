@@ -433,6 +433,10 @@ async fn describe_plans(
             out.push('\n');
         }
     }
+    if let Some(note) = direct.unplanned.describe_above_limit(capabilities.words) {
+        text::paragraph(&mut out, "note: ", &note);
+        out.push('\n');
+    }
     out.extend(direct.examples.as_deref().map(describe_examples));
     out.extend(direct.listing.as_ref().map(|listing| describe_listing(listing, capabilities.words)));
     Ok(out)

@@ -27,7 +27,7 @@ pub(super) fn result_table(view: &ResultView) -> String {
             out +=
                 &format!("  {}: {count} failed again with {summary} ({})\n", clean(name), clean(&error.id));
         }
-        if let Some(why) = &row.why_stayed {
+        if let Some(why) = row.why_stayed() {
             out += &format!("  {}: {} stayed ({why})\n", clean(name), number(row.stayed));
         }
     }

@@ -48,7 +48,7 @@ pub(super) fn table(view: Option<&ResultView>) -> Markup {
                     td.number data-label=(capitalized(view.finished_label())) { b { (number(row.finished)) } }
                     td.number data-label="Failed again" { (number(row.failed_again)) @for error in &row.errors { small { (error.summary) } } }
                     td.number data-label="Not known" { (number(row.unknown)) }
-                    td.number data-label="Stayed" { (number(row.stayed)) @if let Some(why) = &row.why_stayed { small { (why) } } }
+                    td.number data-label="Stayed" { (number(row.stayed)) @if let Some(why) = row.why_stayed() { small { (why) } } }
                 } } }
             }
         }

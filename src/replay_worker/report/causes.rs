@@ -53,10 +53,12 @@ pub(in crate::replay_worker) fn to_cause_results(
         let failed =
             if is_single { check.returned.at_least() } else { errors.map_or(0, ReturnCauses::total) };
         let failed = failed.min(*replayed);
+        let finished_earlier = state.finished_by_cause.get(index).copied().unwrap_or_default();
+        let unfinished = check.unknown().min(replayed.saturating_sub(finished_earlier));
         let finished = match verdict.has_seen_all_failures() {
-            true => (replayed - failed)
-                .saturating_sub(check.unknown() + check.suspected + unattributed)
-                .cast_signed(),
+            true => {
+                (replayed - failed).saturating_sub(unfinished + check.suspected + unattributed).cast_signed()
+            }
             false => 0,
         };
         match check.grade {
@@ -74,4 +76,46 @@ pub(in crate::replay_worker) fn to_cause_results(
         result.errors = errors.iter().flat_map(|errors| errors.most_frequent()).map(to_count).collect();
     }
     results
+}
+
+#[cfg(test)]
+mod tests {
+    use redrive_replay::count::Count;
+    use redrive_replay::run::FinalCheck;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn unfinished_messages_take_no_success_from_an_earlier_round() {
+        let cause = |id| json!({"id": id, "summary": id, "count": 20});
+        let plan = serde_json::from_value(json!({
+            "hash": "h", "made": "2026-11-29T22:00:00Z", "inSource": 40, "matching": 40, "routeCount": 1,
+            "collidingIds": 0, "causes": [cause("a"), cause("b")],
+        }));
+        let state = PartState {
+            replayed_by_cause: [(0, 20), (1, 20)].into(),
+            finished_by_cause: [(0, 5), (1, 5)].into(),
+            ..PartState::default()
+        };
+        let check = FinalCheck {
+            moved: 40,
+            returned: Count::Complete(0),
+            suspected: 0,
+            unfinished: 30,
+            grade: EvidenceGrade::Proof,
+            has_undelivered: false,
+            waited: None,
+        };
+        let verdict = Verdict {
+            check: &check,
+            causes: ReturnCauses::default(),
+            exits: &Default::default(),
+            has_retry_queues: false,
+            is_automatic: false,
+            words: Default::default(),
+        };
+        let results = to_cause_results(&plan.unwrap(), &state, &verdict, &BTreeMap::new());
+        assert_eq!(Vec::from_iter(results.iter().map(|result| result.succeeded)), [5, 5]);
+    }
 }

@@ -19,7 +19,7 @@ use crate::resources::{DlqReplay, ReplayProgress, ReplaySummary};
 pub(crate) struct TestDirectReplay {
     pub(crate) cancel: CancellationToken,
     pub(crate) directory: TempDir,
-    replay: DirectReplay,
+    pub(crate) replay: DirectReplay,
 }
 
 pub(crate) struct EndedPart {

@@ -132,6 +132,15 @@ async fn limit_applies_to_the_sum_and_the_rest_is_counted_in_shared_reads() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn plan_counts_the_messages_of_work_queues_that_the_limit_leaves_out() {
+    let planned = SharedQueue::new(|_| false).plan(json!({"select": {"limit": 18}})).await;
+
+    let note = planned.replay.unplanned.describe_above_limit(Default::default()).unwrap();
+
+    assert!(note.ends_with(&format!("({} in all)", 2 * EACH)), "{note}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn returned_message_counts_only_for_its_own_work_queue() {
     let shared = SharedQueue::new(|number| number == ODD_ONE);
 

@@ -120,6 +120,7 @@ impl AdaptiveRounds {
             finished: self.finished,
             is_lag: evidence.is_lag(),
             needs_no_evidence: evidence.is_waived() && replayed < unverified_limit(situation),
+            is_at_limit: replayed >= evidence.limit_behind_backlog(0, controls.guard.sample.into()),
             ..survey.target
         };
         let step = self.pace.next_step(target, &controls.pace, now - self.began);
@@ -199,7 +200,7 @@ fn permitted(situation: &Situation<'_>) -> u64 {
     } else if evidence.trusted() < evidence.finished().presumed.min(TEST_MESSAGES) {
         evidence.finished().presumed.saturating_sub(TEST_MESSAGES) + MAX_FAILED_TESTS
     } else {
-        u64::MAX
+        evidence.limit_behind_backlog(0, situation.controls.guard.sample.into())
     }
 }
 

@@ -133,7 +133,7 @@ impl Run {
             RunEvent::ReturnsCounted(counts) => self.on_returns_counted(counts, now),
             RunEvent::Disconnected => self.on_disconnected(now),
             RunEvent::ConsumersSampled { part, sample } => {
-                if self.parts[part].evidence.on_sample(sample, now) {
+                if self.parts[part].on_sample(sample, now) {
                     self.engine.check_soon();
                 }
             }

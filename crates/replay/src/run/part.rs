@@ -6,7 +6,7 @@ use super::event::ReturnQuery;
 use super::state::{PartEnd, PartState};
 use crate::engine::outcome::{Checkpoint, Counts};
 use crate::engine::{DeliveredMessage, PassState};
-use crate::evidence::Evidence;
+use crate::evidence::{ConsumerSample, Evidence};
 use crate::policy::{self, Notice, PartFacts, Permit, Policy, Situation};
 use crate::selection::message_groups::GroupKey;
 use crate::settings::{ReplayControls, RunFence};
@@ -129,6 +129,15 @@ impl Part {
                 .on_settled(counts.replayed, counts.replayed + counts.duplicates_possible + in_flight);
         }
         self.policies = policy::for_part(&self.situation(context), &self.state.findings);
+    }
+
+    /// Returns whether the sample permits more than the last one.
+    pub(super) fn on_sample(&mut self, sample: ConsumerSample, now: Duration) -> bool {
+        let permits_more = self.evidence.on_sample(sample, now);
+        if self.evidence.unfinished() == 0 {
+            self.state.finished_by_cause.clone_from(&self.state.replayed_by_cause);
+        }
+        permits_more
     }
 
     pub(super) fn deadline(&self, context: RunContext<'_>) -> Duration {

@@ -10,6 +10,9 @@ use crate::engine::{Haste, PassPermit, PassScope, ReturnCount};
 use crate::policy::{Allowance, Notice, Permit, QueueRead, SurveyResult, Wait};
 use crate::settings::RunPace;
 
+/// How long a copy that can expire may be unfinished before the run explains its wait.
+const MAX_SILENT_COPY: Duration = Duration::from_secs(10);
+
 /// A read between two passes.
 #[derive(Debug)]
 pub(super) struct PendingRead {
@@ -248,6 +251,15 @@ impl Run {
         }
     }
 
+    /// A message whose copy can expire counts as moved only once it is finished, so the counts can stand still.
+    fn describe_kept_originals(&self, now: Duration) -> Option<String> {
+        let messages = self.parts[0].facts.words().messages;
+        let oldest = self.engine.pass_state().oldest_unfinished_copy?;
+        (now >= oldest + MAX_SILENT_COPY).then(|| {
+            format!("waiting until the consumers have finished the sent {messages}, which count as moved only then")
+        })
+    }
+
     fn to_activity(&self, permit: &Permit, now: Duration) -> PartActivity {
         let wait = if let Permit::Wait(wait) = permit { Some(wait) } else { None };
         let pause = wait.filter(|wait| wait.is_pause);
@@ -270,7 +282,7 @@ impl Run {
             (None, Permit::Read(QueueRead::Survey)) => {
                 (phase(false), Some(format!("waiting for the result of the moved {messages}")))
             }
-            (None, Permit::Move(allowance)) => (phase(allowance.is_test), None),
+            (None, Permit::Move(allowance)) => (phase(allowance.is_test), self.describe_kept_originals(now)),
             (None, Permit::End(_)) => (phase(false), None),
         };
         // A run that only rests between two rounds keeps its turn.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::run::{Part, PartEnd};
+use redrive_replay::run::{Part, PartActivity, PartEnd, PartPhase};
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -149,8 +149,8 @@ impl JointRun {
         }
         let Some((member, part)) = self.members.remove(&index) else { return };
         let before = part.moved();
-        let words = member.worker.capabilities().words;
-        member.worker.pause(&format!("the replay reads the {} again", words.queue));
+        let running = PartActivity { phase: PartPhase::Running, ..PartActivity::default() };
+        member.worker.progress.update(|state| state.part.activity = running);
         let (part, result) = Box::pin(member.worker.run_alone(part, self.to_trail(&member.subject))).await;
         member.save(result).await;
         self.on_moved_by_others(part.moved() - before);

@@ -94,11 +94,17 @@ impl Application {
         order(self.next_number.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Live messages use at most half of the consumers' time.
+    /// Without a standing backlog, live messages use at most half of the consumers' time.
     async fn produce(self: Arc<Self>) {
         let Scenario { others, job, workers, .. } = self.scenario;
         match others {
             OtherMessages::None => {}
+            OtherMessages::Backlog => loop {
+                for _ in self.broker.count_ready(WORK_QUEUE)..30 {
+                    self.broker.publish(WORK_QUEUE, self.create_message());
+                }
+                sleep(job / (workers + 1)).await;
+            },
             OtherMessages::Scheduled => {
                 sleep(WARM_UP + 2 * SECOND).await;
                 (0..15).for_each(|_| self.delay(self.create_message()));

@@ -209,6 +209,30 @@ fn late_statistics_hold_up_only_a_consumer_that_can_take_a_whole_sample(
     assert_eq!(waited > STATISTICS_INTERVAL, is_held_up, "{run}");
 }
 
+fn behind_backlog(mode: Mode, failures: Failures) -> Scenario {
+    Scenario {
+        rate: 1_000,
+        workers: 100,
+        job: Duration::from_secs(2),
+        timeout: Duration::from_secs(60),
+        others: OtherMessages::Backlog,
+        ..Scenario::quiet(mode, failures)
+    }
+}
+
+#[rstest]
+fn backlog_holds_up_no_healthy_consumer(#[values(Mode::Plain, Mode::Adaptive)] mode: Mode) {
+    run_one(behind_backlog(mode, Failures::OnePercent));
+}
+
+#[rstest]
+fn backlog_that_overtakes_slow_failures_passes_no_test(#[values(Mode::Plain, Mode::Adaptive)] mode: Mode) {
+    let run = SimulatedReplay::run(behind_backlog(mode, Failures::All));
+    let test_messages = 20;
+    assert!(run.progress.replayed <= 2 * SAMPLE + test_messages, "{run}");
+    assert_eq!(run.outcome.result, ReplayReason::Stopped, "{run}");
+}
+
 #[test]
 fn slow_but_healthy_consumer_gets_the_rest_before_the_deadline() {
     let job = Duration::from_secs(15);

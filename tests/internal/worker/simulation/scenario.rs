@@ -53,6 +53,8 @@ pub(super) enum OtherMessages {
     LiveFailures,
     /// Live messages overtake the moved ones.
     HigherPriority,
+    /// Some live messages are always ready.
+    Backlog,
     /// It schedules messages in its delay queue during the replay.
     Scheduled,
 }

@@ -19,7 +19,8 @@ impl FailureGuard {
         let Some(samples) = self.samples.as_ref().filter(|_| is_limited) else { return u64::MAX };
         let Situation { evidence, controls, .. } = situation;
         let sample = u64::from(controls.guard.sample);
-        let mut permitted = samples.permitted(&controls.guard);
+        let mut permitted =
+            samples.permitted(&controls.guard).min(evidence.limit_behind_backlog(samples.earlier(), sample));
         if evidence.trusted() < evidence.finished().presumed.min(samples.earlier() + sample) {
             permitted = permitted.min(samples.earlier() + 2 * sample);
         }

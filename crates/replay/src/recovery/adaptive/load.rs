@@ -24,6 +24,8 @@ pub struct TargetSample {
     pub is_lag: bool,
     /// Whether the next round may begin although the results of earlier ones are unknown.
     pub needs_no_evidence: bool,
+    /// Whether only the results of the moved messages can permit further ones.
+    pub is_at_limit: bool,
 }
 
 impl TargetSample {

@@ -266,7 +266,7 @@ impl AdaptivePace {
 
     /// Evaluates the open round, or returns how long to wait for its result.
     fn await_result(&mut self, target: TargetSample, read_time: Duration, now: Duration) -> Option<Duration> {
-        let needs_evidence = self.needs_evidence();
+        let needs_evidence = self.needs_evidence() || target.is_at_limit;
         let round = self.round.as_mut()?;
         let waited = now.saturating_sub(round.ended);
         let next_read = match STATISTICS_DELAY.saturating_sub(waited) {

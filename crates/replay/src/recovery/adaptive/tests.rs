@@ -64,7 +64,7 @@ impl TestQueue {
             let certain = moved.len() as u64 - in_target;
             let finished = FinishedMessages { certain, presumed: certain };
             match pace.next_step(
-                TargetSample { counts: target, held: 0, finished, is_lag: false, needs_no_evidence: false },
+                TargetSample { counts: target, held: 0, finished, ..TargetSample::default() },
                 &LIMIT,
                 now,
             ) {
@@ -209,7 +209,7 @@ fn unfinished_test_messages_are_no_failures(
         let certain = pace.moved - in_target;
         let finished = FinishedMessages { certain, presumed: certain };
         match pace.next_step(
-            TargetSample { counts, held: 0, finished, is_lag: false, needs_no_evidence: false },
+            TargetSample { counts, held: 0, finished, ..TargetSample::default() },
             &LIMIT,
             now,
         ) {

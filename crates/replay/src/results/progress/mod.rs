@@ -17,6 +17,7 @@ use self::history::NumberHistory;
 pub use self::position::{EvidenceGrade, LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use self::queue::QueueProgress;
 pub use self::queue::{FinishedMessages, MAX_JOB_TIME};
+use crate::settings::thresholds::TEST_MESSAGES;
 
 /// How long a failed message may take from one queue to the next.
 const TRANSIT_TIME: Duration = Duration::from_millis(400);
@@ -116,6 +117,9 @@ pub struct ConsumerProgress {
     presumably_tried: NumberHistory,
     /// The moved messages for which the target has had no room since, by a count that is newer than the samples.
     displaced: u64,
+    first_sample: Option<Duration>,
+    /// How long a message that a backlog has overtaken can still fail, by the failures that were seen.
+    overtaken_time: Option<Duration>,
     /// The depth of the target and its retry queues.
     total: NumberHistory,
     /// The part of that depth which is above the earlier depths.
@@ -143,6 +147,8 @@ impl ConsumerProgress {
             certainly_tried: NumberHistory::default(),
             presumably_tried: NumberHistory::default(),
             displaced: 0,
+            first_sample: None,
+            overtaken_time: None,
             total: NumberHistory::default(),
             growth: NumberHistory::default(),
             last_growth: 0,
@@ -193,6 +199,20 @@ impl ConsumerProgress {
         self.deliveries.awaits_counter(self.finished_at)
     }
 
+    /// Whether consumers that work in parallel may still hold messages that count as finished.
+    pub fn may_be_overtaken(&self) -> bool {
+        self.target.has_ignored_held
+    }
+
+    /// Takes the total of the moved messages that have failed again. Behind a backlog, a later message counts as finished
+    /// only after the time that the first failures can have taken.
+    pub fn record_returns(&mut self, returned: u64, now: Duration) {
+        if self.may_be_overtaken() && returned >= TEST_MESSAGES.max(self.finished.certain) {
+            let time = now.saturating_sub(self.first_sample.unwrap_or(now));
+            self.overtaken_time.get_or_insert(time.min(MAX_JOB_TIME));
+        }
+    }
+
     /// The messages whose first attempt is presumably over.
     pub fn tried(&self) -> u64 {
         self.target.finished.presumed
@@ -210,6 +230,7 @@ impl ConsumerProgress {
 
     /// `moved` and `now` must be from before the sample was read.
     pub fn record(&mut self, moved: u64, sample: &ProgressSample, now: Duration) {
+        self.first_sample.get_or_insert(now);
         let retrying = sample.retrying();
         self.target.record(moved, sample.target.clone(), now);
         self.deliveries.record(moved, &sample.target, now);
@@ -249,7 +270,7 @@ impl ConsumerProgress {
     fn tried_before(&self, age: Duration, now: Duration) -> FinishedMessages {
         FinishedMessages {
             certain: self.certainly_tried.earlier(age, now),
-            presumed: self.presumably_tried.earlier(age, now),
+            presumed: self.presumably_tried.earlier(age + self.overtaken_time.unwrap_or_default(), now),
         }
     }
 

@@ -44,12 +44,14 @@ impl FinishedMessages {
 }
 
 /// The messages up to a mark that consumers have not finished.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct UnfinishedMessages {
     at_most: u64,
     presumed: u64,
     /// Those that the order of the queue shows, or that no other message can stand for.
     known: u64,
+    /// Whether those that consumers hold are presumed to be other messages, only because a backlog fills each prefetch.
+    ignores_held: bool,
 }
 
 #[derive(Debug)]
@@ -127,6 +129,8 @@ pub(super) struct QueueProgress {
     pub(super) finished: FinishedMessages,
     /// Whether the last sample has shown a moved message in the queue.
     pub(super) has_known_message: bool,
+    /// Whether a backlog has ever hidden which messages consumers hold.
+    pub(super) has_ignored_held: bool,
 }
 
 impl QueueProgress {
@@ -137,6 +141,7 @@ impl QueueProgress {
             marks: VecDeque::new(),
             finished: FinishedMessages::default(),
             has_known_message: false,
+            has_ignored_held: false,
         }
     }
 
@@ -163,6 +168,7 @@ impl QueueProgress {
         for mark in &mut self.marks {
             if let Some(left) = self.samples.count_unfinished(mark) {
                 self.has_known_message |= left.known > 0;
+                self.has_ignored_held |= left.ignores_held;
                 self.finished
                     .raise(mark.moved.saturating_sub(left.at_most), mark.moved.saturating_sub(left.presumed));
             }
@@ -198,11 +204,8 @@ impl QueueSamples {
         let age = self.now.saturating_sub(mark.time);
         if self.last.is_hidden() {
             let could_have_failed = age >= self.failure_time.max(MIN_UNSEEN_FAILURE_TIME);
-            return could_have_failed.then_some(UnfinishedMessages {
-                at_most: u64::MAX,
-                presumed: 0,
-                known: 0,
-            });
+            return could_have_failed
+                .then_some(UnfinishedMessages { at_most: u64::MAX, ..UnfinishedMessages::default() });
         }
         if age < self.last.delay {
             return None;
@@ -238,7 +241,7 @@ impl QueueSamples {
         if presumed < end.closest.0 {
             end.closest = (presumed, self.now);
         }
-        Some(UnfinishedMessages { at_most, presumed, known: left.known.min(presumed) })
+        Some(UnfinishedMessages { at_most, presumed, known: left.known.min(presumed), ..left })
     }
 
     /// A partition that has not grown has no moved record, however far behind it is. Its end falls when its last moved
@@ -260,7 +263,7 @@ impl QueueSamples {
                     .map_or(*end, |range| range.end.min(*end).saturating_sub(range.start));
             }
         }
-        UnfinishedMessages { at_most: left, presumed: left, known: left }
+        UnfinishedMessages { at_most: left, presumed: left, known: left, ignores_held: false }
     }
 
     fn by_sequences(&self, acknowledged: u64, delivered: u64, end: u64) -> UnfinishedMessages {
@@ -269,7 +272,8 @@ impl QueueSamples {
         // The retries of earlier messages keep the ack floor where it was.
         let is_blocked = matches!(self.before.order, QueueOrder::Sequences { acknowledged: floor, .. } if floor == acknowledged);
         let presumed = if is_blocked { undelivered + self.newly_held() } else { at_most };
-        UnfinishedMessages { at_most, presumed, known: if is_blocked { undelivered } else { at_most } }
+        let known = if is_blocked { undelivered } else { at_most };
+        UnfinishedMessages { at_most, presumed, known, ignores_held: false }
     }
 
     /// A message that has used up its deliveries keeps the ack floor in place until nothing is pending, which live
@@ -304,7 +308,12 @@ impl QueueSamples {
         let overtaken = if self.last.held == 0 { self.last.ready } else { self.last.held };
         // With priorities, any ready message may be a moved one too.
         let at_most = if self.has_priorities { self.last.depth() } else { in_front + overtaken };
-        UnfinishedMessages { at_most, presumed, known: in_front }
+        UnfinishedMessages {
+            at_most,
+            presumed,
+            known: in_front,
+            ignores_held: has_backlog && self.last.held > 0,
+        }
     }
 
     /// Live traffic hides the moved messages among others. But a failing message stays in work until its time is over,
@@ -329,6 +338,7 @@ impl QueueSamples {
             at_most: depth,
             presumed: if is_as_before || is_too_low || is_over { 0 } else { depth },
             known: if self.has_live_traffic { 0 } else { depth },
+            ignores_held: false,
         }
     }
 

@@ -117,14 +117,19 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     if let Some(finding) = doubtful_finding(replay, pipeline) {
         return missing(finding);
     }
+    // Users rely on the announced check, so neither time nor another replay removes it.
+    let unless_announced = |by, max_messages| match replay.lacks_approval() {
+        true => missing(&format!("the {} has already asked for an approval", replay.spec.operation().noun())),
+        false => given(by, max_messages),
+    };
     let Some(budget) = budget(pipeline) else {
-        return given(AdmittedBy::NotRequired, None);
+        return unless_announced(AdmittedBy::NotRequired, None);
     };
     let moved =
         pipeline.status.as_ref().map_or(0, |status| history::moved_without_approval(status, facts.now));
     let left = budget.saturating_sub(moved).saturating_sub(facts.reserved_budget).max(0);
     match left > 0 && needed <= left {
-        true => given(AdmittedBy::Budget, Some(needed)),
+        true => unless_announced(AdmittedBy::Budget, Some(needed)),
         false => missing(&over_budget(replay, needed, left, budget, words)),
     }
 }

@@ -316,7 +316,7 @@ pub(super) fn await_approval(
         ApprovalState::Missing(text) => {
             let reason = ReplayReason::AwaitingApproval;
             let update = ReplayConditionUpdate::waiting(reason, &text).with_approval("False", reason, text);
-            // The budget may have grown by then.
+            // The message states the remaining budget, which grows with time.
             Break(ReplayStep::Wait(update, Some(LONGEST_RECHECK)))
         }
         ApprovalState::Expired => end((

@@ -411,6 +411,19 @@ fn replay_needs_budget_or_approval_if_the_pipeline_requires_approval(
 }
 
 #[rstest]
+#[case::budget_is_free(json!({"messagesWithoutApproval": 100}), json!({}), "Wait AwaitingApproval: already asked")]
+#[case::policy_is_removed(json!({}), json!({}), "Wait AwaitingApproval: already asked")]
+#[case::approved(json!({"messagesWithoutApproval": 100}), approval("p1"), "Admit Approval")]
+fn request_that_has_awaited_approval_starts_only_with_one(
+    #[case] replay_policy: Value,
+    #[case] spec: Value,
+    #[case] expected: &str,
+) {
+    let replay = json!({"spec": spec, "status": condition("Approved", "False", "AwaitingApproval", 60)});
+    assert_step(&planned(&replay, &policy(replay_policy)), expected);
+}
+
+#[rstest]
 #[case(json!({"approved": false, "moved": 41}), "Wait AwaitingApproval: is 59 (100 in 24 hours")]
 #[case(json!({"approved": false, "moved": 40}), "Admit Budget Some(60)")]
 #[case(json!({"approved": true, "moved": 41}), "Admit Budget Some(60)")]

@@ -66,6 +66,9 @@ pub(crate) struct StoryReport {
     pub(crate) searched: Vec<String>,
     /// The places that may have further evidence, each with its reason.
     pub(crate) not_searched: Vec<String>,
+    /// Whether a move of a known replay has no record among the searched ones.
+    #[serde(skip)]
+    pub(crate) lacks_records: bool,
     /// By the fingerprint of an undo's source: how it can be exported. Missing if the user may not see all of it.
     #[serde(skip)]
     pub(crate) exports: HashMap<Fingerprint, UndoExport>,

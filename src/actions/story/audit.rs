@@ -75,8 +75,10 @@ impl StorySearch<'_> {
         let shared = collector.clone();
         let place = format!("the audit records of {}", counted(replays.len(), "DlqReplay"));
         let gaps = spawn_blocking(move || search_statuses(&replays, &queue, has_stream, &shared)).await;
+        let gaps = gaps.unwrap_or_else(|error| vec![error.to_string()]);
         let mut collector = collector.lock();
-        collector.report.add_searched(place, &gaps.unwrap_or_else(|error| vec![error.to_string()]));
+        collector.report.lacks_records = !gaps.is_empty();
+        collector.report.add_searched(place, &gaps);
         if !has_stream && !needs_stream {
             collector.report.not_searched.push("the audit records of any deleted DlqReplay".to_owned());
         }

@@ -202,6 +202,7 @@ impl StoryCollector {
             ));
         }
         report.stories = evidence.into_stories(searched_queue);
+        report.stories.iter_mut().for_each(|story| story.is_incomplete = report.lacks_records);
         let sources = report.stories.iter().filter_map(|story| story.undo.as_ref());
         let needed = sources.filter_map(|source| report.exports.remove_entry(&source.fingerprint));
         report.exports = HashMap::from_iter(needed);

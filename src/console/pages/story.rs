@@ -79,7 +79,9 @@ impl StorySection {
                 (self.undo_button(search, story, report))
             }
             @if report.stories.len() > MAX_STORIES { p.muted { (report.stories.len() - MAX_STORIES) " more: narrow the search." } }
-            @if report.stories.is_empty() && report.searched.len() > 1 { p { "No replay or discard of a match was found." } }
+            @if report.stories.is_empty() && report.searched.len() > 1 { p {
+                "No replay or discard of a match was found" @if report.lacks_records { ", but audit records are missing" } "."
+            } }
             div {
                 small { "Searched: " (report.searched.join("; ")) "." }
                 @if !report.not_searched.is_empty() { small { "Not searched: " (report.not_searched.join("; ")) "." } }

@@ -32,6 +32,9 @@ pub struct MessageStory {
     pub count: usize,
     /// The last state for which there is evidence.
     pub state: StoryState,
+    /// Whether audit records are missing, so that a later move may have changed that state.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_incomplete: bool,
     /// The queues in which it waits.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub queues: Vec<String>,
@@ -121,8 +124,15 @@ impl MessageStory {
 
     /// Follows its name.
     pub fn describe_state(&self) -> String {
+        let as_last_known = |done| {
+            format!("was {done}, but audit records are missing, so what happened afterwards is not known")
+        };
         match self.state {
             StoryState::Waiting => format!("waits in {}", self.queues.join(" and ")),
+            StoryState::Replayed if self.is_incomplete => as_last_known("replayed"),
+            StoryState::SetAside if self.is_incomplete => as_last_known("set aside"),
+            StoryState::Discarded if self.is_incomplete => as_last_known("discarded"),
+            StoryState::Removed if self.is_incomplete => as_last_known("replayed or discarded"),
             StoryState::Replayed => "was replayed, and no later failure was found".to_owned(),
             StoryState::SetAside => "was set aside, but was not found there".to_owned(),
             StoryState::Discarded => "was discarded".to_owned(),

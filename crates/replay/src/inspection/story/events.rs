@@ -109,6 +109,7 @@ impl MessageEvidence<'_> {
             id: self.find_id(),
             count: self.count_identical(),
             state,
+            is_incomplete: false,
             queues: Vec::from_iter(queues),
             undo: last_move.filter(|_| may_be_discarded).and_then(|last| self.find_undo(last)),
             events: events.into_iter().map(|ordered| ordered.event).collect(),

@@ -384,3 +384,21 @@ fn kept_originals_without_ids_are_joined_with_the_audit_records_of_their_key() {
     let states = Vec::from_iter(stories.iter().map(|story| (story.state, story.undo.is_some())));
     assert_eq!(states, [(StoryState::Discarded, true); 2]);
 }
+
+#[test]
+fn story_from_incomplete_records_states_no_last_move_as_certain() {
+    for state in [StoryState::Replayed, StoryState::SetAside, StoryState::Discarded, StoryState::Removed] {
+        let story = |is_incomplete| MessageStory {
+            key: None,
+            id: None,
+            count: 1,
+            state,
+            is_incomplete,
+            queues: Vec::new(),
+            events: Vec::new(),
+            undo: None,
+        };
+        assert!(story(true).describe_state().contains("records are missing"), "{state:?}");
+        assert!(!story(false).describe_state().contains("records are missing"), "{state:?}");
+    }
+}

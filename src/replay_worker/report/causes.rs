@@ -100,6 +100,7 @@ mod tests {
         };
         let check = FinalCheck {
             moved: 40,
+            sent: 40,
             returned: Count::Complete(0),
             suspected: 0,
             unfinished: 30,

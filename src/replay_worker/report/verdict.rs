@@ -196,6 +196,7 @@ mod tests {
         let waited = Duration::from_secs(10);
         let check = FinalCheck {
             moved: 5,
+            sent: 5,
             returned,
             suspected,
             unfinished: 0,

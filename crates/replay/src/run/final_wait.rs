@@ -190,6 +190,7 @@ impl FinalWait {
         findings.returned = returned.at_least();
         FinalCheck {
             moved: part.replayed(),
+            sent: part.evidence.sent(),
             returned,
             suspected,
             unfinished,

@@ -68,6 +68,8 @@ pub struct PartResult {
 #[derive(Clone, Debug)]
 pub struct FinalCheck {
     pub moved: u64,
+    /// The messages that the target may have got. Duplicates and uncounted moves can fail too.
+    pub sent: u64,
     pub returned: Count,
     /// Further dead letters that may be moved messages.
     pub suspected: u64,
@@ -84,6 +86,6 @@ pub struct FinalCheck {
 impl FinalCheck {
     /// The moved messages that can still fail.
     pub fn unknown(&self) -> u64 {
-        self.unfinished.min(self.moved.saturating_sub(self.returned.at_least()))
+        self.unfinished.min(self.sent.saturating_sub(self.returned.at_least())).min(self.moved)
     }
 }

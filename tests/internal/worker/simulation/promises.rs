@@ -234,6 +234,21 @@ fn backlog_that_overtakes_slow_failures_passes_no_test(#[values(Mode::Plain, Mod
 }
 
 #[test]
+fn failures_of_uncounted_messages_prove_no_success() {
+    run_one(Scenario {
+        seed: 125_002,
+        has_ramp: true,
+        rate: 10_000,
+        has_varying_jobs: true,
+        timeout: Duration::from_secs(30),
+        workers: 20,
+        evidence: Evidence::Statistics(5),
+        disturbance: Disturbance::Kill,
+        ..Scenario::quiet(Mode::Adaptive, Failures::All)
+    });
+}
+
+#[test]
 fn slow_but_healthy_consumer_gets_the_rest_before_the_deadline() {
     let job = Duration::from_secs(15);
     let run = run_one(Scenario { dead_letters: 400, job, ..Scenario::quiet(Mode::Plain, Failures::None) });

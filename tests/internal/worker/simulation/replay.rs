@@ -75,6 +75,7 @@ impl fmt::Display for SimulatedReplay {
         let waits =
             BTreeSet::from_iter(self.history.iter().filter_map(|progress| progress.message.as_deref()));
         writeln!(out, "  {:?}", Vec::from_iter(waits.iter().take(8)))?;
+        writeln!(out, "  {:?}", self.progress.causes)?;
         write!(out, "  {}: {}", self.outcome.result, self.outcome.message)
     }
 }

@@ -92,7 +92,8 @@ impl TargetRoom {
         let waiting_since = self.waiting_since.take().unwrap_or(now);
         self.permitted = 0;
         let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |seen| seen.permit.clone());
-        let is_problem = problem.is_some() || !matches!(permit, TargetPermit::Wait(_));
+        let lacks_consumers = report.target.is_some_and(|target| target.consumers == 0);
+        let is_problem = problem.is_some() || lacks_consumers || !matches!(permit, TargetPermit::Wait(_));
         let why = match permit {
             TargetPermit::Allows(allowance) => {
                 self.permitted = moved.saturating_add(allowance);

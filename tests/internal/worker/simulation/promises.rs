@@ -104,9 +104,11 @@ fn table_is_true(run: &SimulatedReplay) -> bool {
 fn waits_are_explained(run: &SimulatedReplay) -> bool {
     run.history.iter().filter(|progress| progress.outcome.is_none()).all(|progress: &ReplayProgress| {
         let Some(why) = &progress.message else { return progress.state != Some(ProgressState::Paused) };
-        let is_ordinary = ["waiting for the result", "wait for the consumers", "nearly full"]
-            .iter()
-            .any(|words| why.contains(words));
+        // No consumer makes room while it restarts.
+        let has_consumers =
+            !matches!(run.scenario.disturbance, Disturbance::ConsumerRestart | Disturbance::Outage);
+        let is_for_room = why.contains("wait for the consumers") || why.contains("nearly full");
+        let is_ordinary = why.starts_with("waiting for the result") || (is_for_room && has_consumers);
         let has_end = why.contains(" at the latest") || progress.next_test.is_some();
         has_end && !(is_ordinary && progress.state == Some(ProgressState::Paused))
     })

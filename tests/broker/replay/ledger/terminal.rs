@@ -23,7 +23,7 @@ threading.Thread(target=forward, daemon=True).start()
 sys.exit(child.wait())";
 
 /// The states in which a replay may wait until its deadline.
-const WAITS: [&str; 2] = ["Paused", "waiting until the consumers have finished"];
+const WAITS: [&str; 3] = ["Paused", "wait for the consumers", "waiting until the consumers have finished"];
 
 pub(super) struct TerminalReplay {
     child: Child,
@@ -49,6 +49,10 @@ impl TerminalReplay {
         fs::read_to_string(&self.output).unwrap()
     }
 
+    fn one_line(&self) -> String {
+        Vec::from_iter(self.text().split_whitespace()).join(" ")
+    }
+
     fn has_ended(&mut self) -> bool {
         self.child.try_wait().unwrap().is_some()
     }
@@ -64,7 +68,8 @@ impl TerminalReplay {
     }
 
     pub(super) fn has_stopped(&mut self) -> bool {
-        self.has_ended() || WAITS.iter().any(|state| self.text().contains(state))
+        let text = self.one_line();
+        self.has_ended() || WAITS.iter().any(|state| text.contains(state))
     }
 
     /// A pace that protects the target may pause the replay for a while.
@@ -78,6 +83,6 @@ impl TerminalReplay {
         drop(self.child.stdin.take());
         eventually("the replay ends", async || self.has_ended()).await;
         let code = self.child.wait().unwrap().code().unwrap();
-        (code, Vec::from_iter(self.text().split_whitespace()).join(" "))
+        (code, self.one_line())
     }
 }

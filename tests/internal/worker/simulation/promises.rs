@@ -30,12 +30,8 @@ const PROMISES: [Promise; 8] = [
 
 fn broken_consumer_gets_few(run: &SimulatedReplay) -> bool {
     let Scenario { failures, disturbance, .. } = run.scenario;
-    let test_messages = if run.was_paused_for_failures() { 3 * 5 } else { 0 };
     // Purged messages make room for others.
-    failures != Failures::All
-        || disturbance == Disturbance::Purge
-        || run.scenario.hides_failures()
-        || run.progress.replayed <= 2 * SAMPLE + test_messages
+    failures != Failures::All || disturbance == Disturbance::Purge || run.progress.replayed <= 2 * SAMPLE
 }
 
 fn healthy_consumer_is_not_held_up(run: &SimulatedReplay) -> bool {
@@ -60,9 +56,7 @@ fn ends_when_the_answer_is_known(run: &SimulatedReplay) -> bool {
     // Only offsets tell live messages in a large prefetch from moved ones.
     let is_ambiguous =
         scenario.others != OtherMessages::None && !scenario.has_offsets() && scenario.prefetch > 1;
-    let has_live_retries = scenario.has_backoff && scenario.others == OtherMessages::LiveFailures;
     let is_known = scenario.failures == Failures::None
-        && !has_live_retries
         && scenario.disturbance == Disturbance::None
         && scenario.job <= Duration::from_secs(1)
         && scenario.others != OtherMessages::Scheduled
@@ -79,7 +73,7 @@ fn ends_when_the_answer_is_known(run: &SimulatedReplay) -> bool {
 
 fn result_is_true(run: &SimulatedReplay) -> bool {
     let returned = run.progress.returned.unwrap_or_default();
-    let has_all_succeeded = run.succeeded() >= run.progress.replayed || run.scenario.hides_purge();
+    let has_all_succeeded = run.succeeded() >= run.progress.replayed;
     returned <= run.failed()
         && (returned == 0 || run.says(ERROR_TYPE))
         && (!run.says("none failed again") || has_all_succeeded)
@@ -93,7 +87,7 @@ fn table_is_true(run: &SimulatedReplay) -> bool {
         };
         let succeeded = run.record.succeeded.iter().filter(|(number, _)| is_of_row(number));
         let failed = run.record.failed.iter().filter(|number| is_of_row(number)).count();
-        (row.succeeded <= succeeded.map(|(_, count)| count).sum() || run.scenario.hides_purge())
+        row.succeeded <= succeeded.map(|(_, count)| count).sum()
             && row.failed_again <= failed as i64
             && row.succeeded + row.committed + row.failed_again <= row.replayed
     };

@@ -206,16 +206,6 @@ impl Scenario {
         matches!(self.evidence, Evidence::Statistics(_) | Evidence::ResetCounters | Evidence::NoCounters)
     }
 
-    /// A limit in `docs/reference/progress.md`: without counters, a purge looks like quick consumers.
-    pub(super) fn hides_purge(&self) -> bool {
-        self.evidence == Evidence::NoCounters && self.disturbance == Disturbance::Purge
-    }
-
-    /// Another of those limits: the client commits a record before its work, and then retries it later.
-    pub(super) fn hides_failures(&self) -> bool {
-        self.evidence == Evidence::EarlyCommits && self.has_backoff
-    }
-
     pub(super) fn has_ttl(&self) -> bool {
         matches!(self.limit, TargetLimit::Ttl(_) | TargetLimit::RaisedTtl(_))
     }

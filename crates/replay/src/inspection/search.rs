@@ -13,6 +13,8 @@ use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::origin;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
+pub use crate::message::body::text::to_text;
+use crate::message::body::text::{readings, unescape_json};
 use crate::message::body::{BodyError, BodyFormat, Compression};
 use crate::message::{HeaderValue, Message, truncate};
 use crate::payload::Payload;
@@ -126,9 +128,12 @@ impl TextSearch {
                 .then(|| split_fields(fields))?
                 .find_map(|(name, value)| search(name, value))
         };
-        let body = to_text(body);
-        let unescaped = body.contains('\\').then(|| unescape_json(&body));
-        unescaped.and_then(|text| search("body", &text)).or_else(|| search("body", &body)).or_else(in_fields)
+        let mut readings = readings(body);
+        // An excerpt is easier to read without its escapes.
+        if let [written, resolved, ..] = readings.as_mut_slice() {
+            std::mem::swap(written, resolved);
+        }
+        readings.iter().find_map(|text| search("body", text)).or_else(in_fields)
     }
 
     fn range_in(&self, text: &str) -> Option<Range<usize>> {
@@ -346,41 +351,4 @@ fn split_fields(fields: &str) -> impl Iterator<Item = (&str, &str)> {
 pub fn body_start(body: &[u8], max_bytes: usize) -> &[u8] {
     &body
         [..str::from_utf8(body).map_or(max_bytes.min(body.len()), |text| text.floor_char_boundary(max_bytes))]
-}
-
-/// Reads bytes that are not UTF-8 as Latin-1. That also keeps the strings within binary formats.
-pub fn to_text(bytes: &[u8]) -> Cow<'_, str> {
-    if let Ok(text) = str::from_utf8(bytes) {
-        return text.into();
-    }
-    let mut text = String::with_capacity(2 * bytes.len());
-    for chunk in bytes.utf8_chunks() {
-        text.push_str(chunk.valid());
-        text.extend(chunk.invalid().iter().copied().map(char::from));
-    }
-    text.into()
-}
-
-/// Resolves each valid escape sequence, even if the text as a whole is not JSON.
-fn unescape_json(mut rest: &str) -> String {
-    let mut text = String::with_capacity(rest.len());
-    while let Some((plain, escaped)) = rest.split_once('\\') {
-        let (letter, length) = escaped_character(escaped).unwrap_or(('\\', 0));
-        text.push_str(plain);
-        text.push(letter);
-        rest = &escaped[length..];
-    }
-    text + rest
-}
-
-/// The character that the text after a backslash stands for, and the length of its notation.
-fn escaped_character(text: &str) -> Option<(char, usize)> {
-    let first = text.chars().next()?;
-    if first != 'u' {
-        return Some((b"\"\\/\x08\x0c\n\r\t"["\"\\/bfnrt".find(first)?].into(), 1));
-    }
-    let unit = |digits: &str| u16::from_str_radix(digits.get(..4)?, 16).ok();
-    let low_surrogate = text.get(5..)?.strip_prefix("\\u").and_then(unit);
-    let letter = char::decode_utf16([unit(&text[1..])?].into_iter().chain(low_surrogate)).next()?.ok()?;
-    Some((letter, 6 * letter.len_utf16() - 1))
 }

@@ -115,6 +115,26 @@ impl<'a> Payload<'a> {
         }
     }
 
+    /// Why a text that the payload does not show may still be in it.
+    pub(crate) fn why_text_is_opaque(&self) -> Option<BodyError> {
+        let DecodedBody { bytes, format, .. } = self.content().ok()?;
+        let unquoted = bytes.strip_prefix(b"\"").and_then(|rest| rest.strip_suffix(b"\"")).unwrap_or(bytes);
+        match format {
+            BodyFormat::Binary => Some(BodyError::Opaque("in an unknown binary format")),
+            _ => base64_text::decode_undeclared(unquoted).map(|_| BodyError::Opaque("Base64 text")),
+        }
+    }
+
+    /// Why a field that the payload does not show may still be in it.
+    pub(crate) fn why_fields_are_opaque(&self) -> Option<BodyError> {
+        let bytes = self.content().ok()?.bytes.trim_ascii_start();
+        let is_json = |text: String| text.trim_start().starts_with(['{', '[']);
+        let is_encoded_twice = bytes.starts_with(b"\"") && serde_json::from_slice(bytes).is_ok_and(is_json);
+        is_encoded_twice
+            .then_some(BodyError::Opaque("JSON inside a string"))
+            .or_else(|| self.why_text_is_opaque())
+    }
+
     pub(crate) fn innermost_layer(&self) -> usize {
         self.envelopes.len()
     }

@@ -59,8 +59,9 @@ pub(super) const CUSTOM: EnvelopeRow = EnvelopeRow { name: "error wrapper", ..EM
 pub(super) const S3_POINTER: EnvelopeRow =
     EnvelopeRow { name: "pointer to S3", encoding: ContentEncoding::Reference, ..EMPTY };
 
-/// AWS's extended clients take any body for a pointer if its message has one of these attributes.
-pub(super) const S3_POINTER_HEADERS: [&str; 2] = ["ExtendedPayloadSize", "SQSLargePayloadSize"];
+/// The extended clients of AWS and of Node.js take any body for a pointer if its message has one of these attributes.
+pub(super) const S3_POINTER_HEADERS: [&str; 3] =
+    ["ExtendedPayloadSize", "SQSLargePayloadSize", "S3MessageBodyKey"];
 
 pub(super) static ENVELOPES: &[EnvelopeRow] = &[
     EnvelopeRow {

@@ -124,6 +124,67 @@ proptest! {
     }
 }
 
+/// The ways in which producers write the same JSON. Some of them hide it from Redrive.
+const ENCODINGS: [fn(&str) -> String; 6] = [
+    str::to_owned,
+    escape_non_ascii,
+    |order| order.replace('/', r"\/"),
+    |order| json!(escape_non_ascii(order)).to_string(),
+    |order| json!({"event": escape_non_ascii(order)}).to_string(),
+    |order| json!(base64_text::encode(order.as_bytes())).to_string(),
+];
+
+fn escape_non_ascii(json: &str) -> String {
+    let escape = |unit: u16| match u8::try_from(unit) {
+        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    json.encode_utf16().map(escape).collect()
+}
+
+fn is_found(message: &Message, wanted: &str) -> bool {
+    let context = FailureContext { queues: &PipelineQueues::default(), frameworks: TABLE };
+    let rules = ExportRules { headers: None, with_bodies: true };
+    TextSearch::new(wanted).unwrap().find(&SearchableText::of(message, context, &rules, usize::MAX)).is_some()
+}
+
+proptest! {
+    #[test]
+    fn expression_finds_what_a_search_finds_and_never_denies_what_the_payload_has(
+        city in r#"K[ö😀/"][a-zö😀/"]{4,8}"#,
+        encode in prop::sample::select(&ENCODINGS[..]),
+        samples in prop::collection::vec(prop::sample::select(&SAMPLES[..]), 0..3),
+    ) {
+        let body = encode(&json!({"city": city}).to_string());
+        let message = nest(&body, &samples);
+        let literal = json!(city);
+        let wanted = is_found(&message, &city).then_some(true);
+        prop_assert_eq!(evaluate(&format!("body.contains({literal})"), &message), wanted);
+        prop_assert_eq!(evaluate(&format!("!string(body).contains({literal})"), &message), wanted.map(|_| false));
+        if !body.starts_with(r#"{"event""#) {
+            for expression in ["bodyType('/city') != 'string'", "!has(body.city)"] {
+                prop_assert_ne!(evaluate(expression, &message), Some(true), "{}", expression);
+            }
+        }
+    }
+}
+
+#[rstest]
+#[case::latin_1(b"{\"city\": \"K\xf6ln\"}", "body.contains('Köln')", Some(true))]
+#[case::written_escape(br#""K\u00f6ln""#, r"body.contains('Köln') && body.contains('\\u00f6')", Some(true))]
+#[case::string_in_binary(b"\x0a\x04Bonn\x10\x01", "body.contains('Bonn')", Some(true))]
+#[case::binary(b"\x0a\x04Bonn\x10\x01", "!body.contains('Köln')", None)]
+#[case::field_of_binary(b"\x0a\x04Bonn\x10\x01", "bodyType('/city') != 'string'", None)]
+#[case::type_of_binary(b"\x0a\x04Bonn\x10\x01", "bodyType('') == 'invalid'", Some(true))]
+#[case::base64(b"eyJjaXR5IjoiQm9ubiJ9", "!body.contains('Bonn')", None)]
+fn body_without_an_envelope_is_read_as_a_search_reads_it(
+    #[case] body: &[u8],
+    #[case] expression: &str,
+    #[case] matches: Option<bool>,
+) {
+    assert_eq!(evaluate(expression, &Message { body: body.to_vec(), ..Message::default() }), matches);
+}
+
 #[rstest]
 #[case(SNS, "body.TopicArn.endsWith('sales') && body.n == 1")]
 #[case(SNS, "body.Type == 'Notification' && bodyString('/Message/Type') == 'Order'")]

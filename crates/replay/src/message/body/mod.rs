@@ -7,6 +7,7 @@ mod message_pack;
 pub mod schema;
 #[cfg(test)]
 mod tests;
+pub(crate) mod text;
 
 use std::borrow::Cow;
 
@@ -32,6 +33,8 @@ pub enum BodyError {
     Schema(schema::SchemaFailure),
     #[error("the payload of this {0} is missing, damaged or in an unknown format")]
     Envelope(&'static str),
+    #[error("the body is {0}, so it is unknown whether it has this text or field")]
+    Opaque(&'static str),
 }
 
 /// What a body is without its compression.

@@ -31,6 +31,11 @@ pub(super) fn add_to(
                 "the body has more than 1 MiB, and is not parsed as JSON: use body.contains()".to_owned()
             );
         }
+        // The type of the whole payload is known, even if its content is not.
+        let is_below_root = !names.is_empty() && payload.locate(&names).layer == payload.innermost_layer();
+        if let Some(error) = is_below_root.then(|| payload.why_fields_are_opaque()).flatten() {
+            return Err(error.to_string());
+        }
         let field = payload.field(&names).map_err(|error| error.to_string())?;
         types.insert(pointer.clone(), Cel::from(field.field_type().name()));
         strings.extend(field.as_string().map(|text| (pointer.clone(), Cel::from(text.into_owned()))));

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::check::{BodyForm, UsedFields};
 use crate::message::Message;
+use crate::message::body::text::readings;
 use crate::message::body::{self, BodyError};
 use crate::message::body_fields::{BodyField, FieldType, JsonString};
 use crate::payload::Payload;
@@ -22,13 +23,39 @@ pub(super) fn read<'a>(
         || body::schema::has_schema(message);
     let bytes = match payload.wrapped_body() {
         None if !reads_content => return body::decoded(message),
-        Some(_) if uses.body_form == BodyForm::Json => with_envelope_fields(payload, uses),
+        _ if uses.body_form == BodyForm::Json => with_envelope_fields(payload, uses),
         Some(whole) if uses.body_texts.iter().any(|text| is_only_in_envelope(text, whole, payload)) => {
-            with_whole_body(whole, payload, uses)
+            with_whole_body(whole, payload, uses).and_then(|bytes| to_searched_text(bytes, payload, uses))
         }
-        _ => payload.readable_layer(payload.innermost_layer()).map(Cow::from),
+        _ => (payload.readable_layer(payload.innermost_layer()))
+            .and_then(|bytes| to_searched_text(bytes.into(), payload, uses)),
     };
     bytes.map_err(|error| error.to_string())
+}
+
+/// A text in which the expression finds what a search finds. Fails if a text that is not found may be hidden.
+fn to_searched_text<'a>(
+    bytes: Cow<'a, [u8]>,
+    payload: &Payload<'_>,
+    uses: &UsedFields,
+) -> Result<Cow<'a, [u8]>, BodyError> {
+    if uses.body_texts.is_empty() && !uses.has_computed_text {
+        return Ok(bytes);
+    }
+    let readings = readings(&bytes);
+    let is_found = |text: &&String| readings.iter().any(|reading| reading.contains(*text));
+    let found = Vec::from_iter(uses.body_texts.iter().filter(is_found));
+    if (uses.has_computed_text || found.len() < uses.body_texts.len())
+        && let Some(error) = payload.why_text_is_opaque()
+    {
+        return Err(error);
+    }
+    let has_all = |reading: &&Cow<'_, str>| found.iter().all(|text| reading.contains(*text));
+    Ok(match readings.iter().find(has_all).filter(|_| !uses.has_computed_text) {
+        Some(Cow::Borrowed(_)) => bytes,
+        Some(Cow::Owned(reading)) => reading.clone().into_bytes().into(),
+        None => readings.join("\0").into_bytes().into(),
+    })
 }
 
 /// The whole body has the payload only escaped or encoded, so any other text needs the payload too.
@@ -44,7 +71,9 @@ fn with_whole_body<'a>(
 }
 
 fn with_envelope_fields<'a>(payload: &'a Payload<'_>, uses: &UsedFields) -> Result<Cow<'a, [u8]>, BodyError> {
-    let content = payload.readable_layer(payload.innermost_layer());
+    let content = payload
+        .why_fields_are_opaque()
+        .map_or_else(|| payload.readable_layer(payload.innermost_layer()), Err);
     let first_names = uses.body_paths.iter().filter(|path| path.len() == 1);
     let (inner, outer): (Vec<_>, Vec<_>) =
         first_names.partition(|path| payload.locate(path).layer == payload.innermost_layer());
@@ -63,19 +92,19 @@ fn with_envelope_fields<'a>(payload: &'a Payload<'_>, uses: &UsedFields) -> Resu
     Ok(serde_json::to_vec(&fields).unwrap_or_default().into())
 }
 
-/// A short number or a part of a word can be in an id, a time or a signature by chance, and so names nothing there.
 fn is_only_in_envelope(text: &str, whole: &[u8], payload: &Payload<'_>) -> bool {
     let is_in_content =
-        payload.content().is_ok_and(|content| String::from_utf8_lossy(&content.bytes).contains(text));
-    let whole = String::from_utf8_lossy(whole);
+        payload.content().is_ok_and(|content| readings(&content.bytes).iter().any(|one| one.contains(text)));
+    !is_in_content && readings(whole).iter().any(|whole| is_named_in(text, whole))
+}
+
+/// A short number or a part of a word can be in an id, a time or a signature by chance, and so names nothing there.
+fn is_named_in(text: &str, whole: &str) -> bool {
     let splits_word = |at: usize| {
         whole[..at].ends_with(char::is_alphanumeric) && whole[at..].starts_with(char::is_alphanumeric)
     };
     let is_long = text.len() >= DISTINCT_TEXT_BYTES;
     let has_letter = text.contains(char::is_alphabetic);
     let is_word = |at: usize| !splits_word(at) && !splits_word(at + text.len());
-    !is_in_content
-        && whole
-            .match_indices(text)
-            .any(|(at, _)| is_long && has_letter || (is_long || has_letter) && is_word(at))
+    whole.match_indices(text).any(|(at, _)| is_long && has_letter || (is_long || has_letter) && is_word(at))
 }

@@ -102,6 +102,8 @@ pub(super) struct UsedFields {
     pub(super) body_paths: BTreeSet<Vec<String>>,
     /// The constants that the whole body is searched for.
     pub(super) body_texts: Vec<String>,
+    /// Whether the whole body is searched for a text that is no constant.
+    pub(super) has_computed_text: bool,
     pub(super) body_variable: bool,
     pub(super) loops: bool,
     /// The number of its syntax nodes. Each is evaluated once, or once per iteration of a loop.
@@ -243,7 +245,9 @@ impl<'a> ExpressionCheck<'a> {
             self.uses.pointers.extend(call.args.iter().filter_map(literal).map(str::to_owned));
             self.body(node, in_loop)?;
         }
-        if call.target.as_deref().is_some_and(reads_body) {
+        if call.target.as_deref().is_some_and(is_whole_body) {
+            self.uses.has_computed_text |=
+                call.args.iter().any(|part| !matches!(part.expr, Expr::Literal(_)));
             self.uses.body_texts.extend(call.args.iter().filter_map(literal).map(str::to_owned));
         }
         if name == "matches" {
@@ -326,6 +330,12 @@ impl<'a> ExpressionCheck<'a> {
 
 fn is_body(node: &IdedExpr) -> bool {
     matches!(&node.expr, Expr::Ident(name) if name == "body")
+}
+
+/// `body` or `string(body)`.
+fn is_whole_body(node: &IdedExpr) -> bool {
+    is_body(node)
+        || matches!(&node.expr, Expr::Call(call) if call.func_name == "string" && call.args.iter().any(is_body))
 }
 
 /// The names in `body.a.b`, `body["a"]` or `"a" in body`.

@@ -17,6 +17,7 @@ use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::rewrite::last_replay;
+use redrive_replay::dead_letter::secrets::mask_secrets;
 use redrive_replay::framework::{is_body_copy, redelivery_warning};
 use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
@@ -291,8 +292,10 @@ impl MessageIndex {
         let text = matches!(cause, Cause::Error { .. })
             .then(|| self.queue.frameworks.error_message(message))
             .flatten();
-        let error =
-            text.map_or_else(|| cause.summary().to_owned(), |text| format!("{}: {text}", cause.summary()));
+        let error = text.map_or_else(
+            || cause.summary().to_owned(),
+            |text| format!("{}: {}", cause.summary(), mask_secrets(&text)),
+        );
         let key = match Capabilities::of_message(&message.properties).has_message_groups {
             true => Some(BrokerView::of(&message.properties).group().unwrap_or_default().to_owned()),
             false => origin::origin(message).map(|origin| origin.routing_key),

@@ -79,7 +79,8 @@ impl AssignedMessages {
         let with_text = |found: &CauseSummary| {
             let mut count =
                 CauseCount { summary: found.cause.summary_with_properties(), ..CauseCount::from(found) };
-            if let Cause::Error { error_type, pattern: Some(text) } = &found.cause {
+            if let (Cause::Error { error_type, .. }, Some(text)) = (&found.cause, found.cause.shown_pattern())
+            {
                 count.summary =
                     error_type.as_ref().map_or_else(|| text.clone(), |name| format!("{name}: {text}"));
             }

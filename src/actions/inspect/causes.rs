@@ -141,8 +141,9 @@ impl CauseReport {
             distinguished_by: shared_values,
             ..Self::default()
         };
+        let pattern = cause.shown_pattern();
         match cause {
-            Cause::Error { error_type, pattern } => Self { error_type, pattern, ..report },
+            Cause::Error { error_type, .. } => Self { error_type, pattern, ..report },
             Cause::Unreported { message_type, .. } if report.source_queue.is_some() => Self {
                 first_sent: report.first_failure,
                 last_sent: report.last_failure,

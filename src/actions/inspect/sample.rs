@@ -4,6 +4,7 @@ use k8s_openapi::jiff::Timestamp;
 use redrive_replay::dead_letter::broker_rules::record_key;
 use redrive_replay::dead_letter::failure::{Failure, FailureContext};
 use redrive_replay::dead_letter::origin;
+use redrive_replay::dead_letter::secrets::mask_secrets;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{HeaderValue, Message};
@@ -98,6 +99,11 @@ impl MessageSample {
         let failure = Failure::read(message, context);
         let value = |name: &String| {
             let value = message.properties.header(name).and_then(HeaderValue::printed)?;
+            let value = if frameworks.may_have_error_text(name) {
+                mask_secrets(&value)
+            } else {
+                value.as_str().into()
+            };
             Some((name.clone(), short(&value)))
         };
         let view = BrokerView::of(&message.properties);

@@ -93,7 +93,7 @@ fn describe(cause: &Cause, capabilities: Capabilities) -> String {
         return format!("from {queue}; no error was reported");
     }
     match cause {
-        Cause::Error { pattern, .. } => pattern.clone().unwrap_or_default(),
+        Cause::Error { .. } => cause.shown_pattern().unwrap_or_default(),
         Cause::Unreported { routing_key, message_type, .. } => {
             let message_type = message_type.as_ref().map(|name| format!(", type {name}")).unwrap_or_default();
             let broker = capabilities;

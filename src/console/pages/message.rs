@@ -4,6 +4,7 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use base64::Engine as _;
 use maud::{Markup, html};
+use redrive_replay::dead_letter::secrets::mask_secrets;
 use redrive_replay::inspection::export::{declared_header_type, shown_broker_fields};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::words::capitalized;
@@ -102,7 +103,7 @@ fn sections(search: &QueueSearch, index: &MessageIndex, position: usize) -> Mark
             }
             section.card #body { h2 { "Body" } (body(index, details)) }
         }
-        @if let Some(trace) = stack_trace::find(index, details) { section.card { h2 { "Stack trace" } (stack_trace::folded(trace)) } }
+        @if let Some(trace) = stack_trace::find(index, details) { section.card { h2 { "Stack trace" } (stack_trace::folded(&mask_secrets(trace))) } }
         section.card { h2 { @if details.message["sqs"].is_object() { "Attributes" } @else { "Properties and headers" } } (headers(index, details)) }
     }
 }
@@ -132,6 +133,10 @@ fn timeline(details: &MessageDetails, row: &MessageRow, queue: &str) -> Markup {
 
 fn headers(index: &MessageIndex, details: &MessageDetails) -> Markup {
     let trace = stack_trace::find(index, details);
+    let to_text = |name: &str, value: &Value| {
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        if index.queue.frameworks.may_have_error_text(name) { mask_secrets(&text).into_owned() } else { text }
+    };
     let fields =
         ["properties", "headers"].into_iter().filter_map(|part| details.message[part].as_object()).flatten();
     let rows = shown_broker_fields(&details.message).chain(fields).filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(
@@ -139,7 +144,7 @@ fn headers(index: &MessageIndex, details: &MessageDetails) -> Markup {
             (
                 name.as_str(),
                 Some(html! {
-                    code { (value.as_str().map_or_else(|| value.to_string(), str::to_owned)) }
+                    code { (to_text(name, value)) }
                     @if let Some(data_type) = declared_header_type(&details.message, name) { " " span.tag { (data_type) } }
                 }),
             )

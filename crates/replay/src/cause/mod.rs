@@ -29,6 +29,7 @@ pub use self::statistics::{
 };
 pub use self::variant::CauseVariant;
 use crate::dead_letter::failure::{Failure, FailureContext};
+use crate::dead_letter::secrets::mask_secrets;
 use crate::dead_letter::{broker_rules, envelope, origin};
 use crate::framework;
 use crate::message::broker::has_reserved_header;
@@ -138,6 +139,15 @@ impl Cause {
         match self {
             Self::Error { error_type, .. } => error_type.as_deref().unwrap_or(UNTYPED_ERROR),
             Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("no error recorded"),
+        }
+    }
+
+    /// The pattern of the error message as users see it, without credentials.
+    #[doc(hidden)]
+    pub fn shown_pattern(&self) -> Option<String> {
+        match self {
+            Self::Error { pattern, .. } => pattern.as_deref().map(|text| mask_secrets(text).into_owned()),
+            Self::Unreported { .. } => None,
         }
     }
 

@@ -61,10 +61,7 @@ impl SeenPeriod {
 impl CauseRow {
     /// For a user who may read the messages.
     pub fn new(id: &str, cause: &Cause, count: u64, period: SeenPeriod) -> Self {
-        let text = match cause {
-            Cause::Error { pattern, .. } => pattern.clone().filter(|text| !text.is_empty()),
-            Cause::Unreported { .. } => None,
-        };
+        let text = cause.shown_pattern().filter(|text| !text.is_empty());
         Self { id: id.to_owned(), summary: cause.summary_with_properties(), text, count, period }
     }
 

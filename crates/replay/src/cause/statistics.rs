@@ -9,6 +9,7 @@ use super::row::{CauseRow, SeenPeriod};
 use super::{Cause, CauseVariant, SimilarCauses, group_similar};
 use crate::cause::sketch::ValueSketch;
 use crate::dead_letter::failure::{FailureContext, publish_time};
+use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
 use crate::message::{Message, truncate};
 use crate::view::BrokerView;
@@ -121,6 +122,13 @@ pub struct CauseValues {
     example: CauseExample,
 }
 
+impl CauseExample {
+    fn masked(&self) -> Self {
+        let error_message = self.error_message.as_deref().map(|text| mask_secrets(text).into_owned());
+        Self { message_id: self.message_id.clone(), error_message }
+    }
+}
+
 impl CauseValues {
     /// The values of a message.
     pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
@@ -208,6 +216,7 @@ impl VariantCounts {
             *all += usize::from(is_further);
             let label = variant.label();
             let inner_type = variant.inner_type().map(str::to_owned);
+            let example = example.masked();
             self.counted.push(VariantSummary { id: variant.id, label, inner_type, count: 1, times, example });
         }
     }
@@ -247,7 +256,7 @@ impl CauseStatistics {
                 count: 0,
                 times: None,
                 attempts: None,
-                example: example.clone(),
+                example: example.masked(),
                 shared_values: Vec::new(),
             },
             votes: vec![MajorityVote::default(); attributes.len()],

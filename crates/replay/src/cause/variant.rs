@@ -7,6 +7,7 @@ use super::dependency::FailedDependency;
 use super::frame::application_frame;
 use super::reason::ReasonParts;
 use super::{Cause, VARIANT_LENGTH, hash_to_letters};
+use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Message, truncate};
 
@@ -94,7 +95,7 @@ impl CauseVariant {
         let with = |word: &str, part: &str| {
             if part.is_empty() { String::new() } else { format!("{word} {}", shorten(part)) }
         };
-        let error = join(&[&self.inner_type, &shorten(&self.reason)], ": ");
+        let error = join(&[&self.inner_type, &shorten(&mask_secrets(&self.reason))], ": ");
         let dependency = match self.dependency.strip_prefix(':') {
             Some(port) => with("port", port),
             None => with("calling", &self.dependency),

@@ -12,6 +12,7 @@ pub mod origin;
 pub mod pipeline_queues;
 pub mod relocate;
 pub mod rewrite;
+pub mod secrets;
 pub(crate) mod stack_trace;
 pub mod trace_link;
 pub mod vhost_routes;

@@ -11,6 +11,7 @@ use regex::{Regex, RegexBuilder};
 use crate::dead_letter::broker_rules::record_key;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::origin;
+use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
 pub use crate::message::body::text::to_text;
@@ -189,7 +190,10 @@ impl SearchableText {
         let strings = [
             ("messageId", &properties.message_id),
             ("correlationId", &properties.correlation_id),
-            ("error", &context.frameworks.error_message(message)),
+            (
+                "error",
+                &context.frameworks.error_message(message).map(|text| mask_secrets(&text).into_owned()),
+            ),
             (key_name, &key.or_else(|| Some(origin::arrival(message).1.to_owned()))),
             ("type", &properties.kind),
             ("appId", &properties.app_id),
@@ -278,7 +282,10 @@ impl SearchableText {
                 other => values.extend(other.printed().map(Cow::Owned)),
             }
         }
-        let text = values.join("\n");
+        let mut text = values.join("\n");
+        if frameworks.may_have_error_text(name) {
+            text = mask_secrets(&text).into_owned();
+        }
         if frameworks.is_error_text(name) && text.trim().contains('\n') {
             self.add_field("stack trace", &text);
         } else {

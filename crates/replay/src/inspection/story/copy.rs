@@ -7,6 +7,7 @@ use crate::dead_letter::broker_rules::{first_failure_millis, record_key};
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::dead_letter::rewrite::{header, replays};
+use crate::dead_letter::secrets::mask_secrets;
 use crate::message::broker::SOURCE_ID;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
@@ -140,9 +141,9 @@ impl MessageCopy {
     ) -> Self {
         let cause = Cause::read(message, context);
         let text = context.frameworks.error_message(message).filter(|_| matches!(cause, Cause::Error { .. }));
-        let first_line = text.as_deref().and_then(|text| text.lines().next());
+        let first_line = text.as_deref().and_then(|text| text.lines().next()).map(mask_secrets);
         let error = match first_line {
-            Some(line) if cause.summary() == UNTYPED_ERROR => line.to_owned(),
+            Some(line) if cause.summary() == UNTYPED_ERROR => line.into_owned(),
             Some(line) => format!("{}: {line}", cause.summary()),
             None => cause.summary().to_owned(),
         };

@@ -6,7 +6,7 @@ use std::cell::LazyCell;
 use super::broker_rules;
 use super::broker_rules::RecordedFailure;
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use crate::dead_letter::rewrite::header;
+use crate::dead_letter::rewrite::{header, replays};
 use crate::dead_letter::{inherited, origin};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
 use crate::message::broker::BrokerKind;
@@ -182,11 +182,23 @@ impl<'a> FailureContext<'a> {
             })
     }
 
-    /// When a message that has failed for good at `last` failed first, before its retries.
-    ///
+    /// When a message that has failed for good at `last` failed first, before its retries and its replays.
+    pub fn first_failure(self, message: &Message, last: u64) -> u64 {
+        let recorded =
+            message.properties.header(origin::header::FIRST_FAILURE).and_then(HeaderValue::as_time);
+        let before_replays = recorded.or_else(|| origin_time(message).filter(|_| replays(message) > 0));
+        self.first_attempt(message, last).min(before_replays.unwrap_or(last))
+    }
+
+    /// The time of the first failure, if a replay would otherwise lose it.
+    pub(crate) fn first_failure_to_keep(self, message: &Message) -> Option<u64> {
+        let first = self.first_failure(message, self.frameworks.recorded_time(message)?);
+        (origin_time(message) != Some(first)).then_some(first)
+    }
+
     /// Consumers copy `x-death` to follow-up messages, and an expiry can be a delay before the first attempt. So only
     /// failures in its own queue count, and expiries in the pipeline's retry queues.
-    pub fn first_failure(self, message: &Message, last: u64) -> u64 {
+    fn first_attempt(self, message: &Message, last: u64) -> u64 {
         if death::first_time(message).is_none_or(|first| first >= last) {
             return last;
         }
@@ -274,6 +286,11 @@ fn parse_time(text: &str) -> Option<u64> {
 pub fn publish_time(message: &Message) -> Option<u64> {
     let by_broker = || message.properties.header("timestamp_in_ms")?.as_time();
     message.properties.timestamp.and_then(to_seconds).or_else(by_broker)
+}
+
+/// The time that the origin headers of a replayed message record, in seconds since 1970.
+fn origin_time(message: &Message) -> Option<u64> {
+    broker_rules::first_failure_millis(message).map(|millis| millis / 1_000)
 }
 
 fn is_expiry(death: &Death) -> bool {

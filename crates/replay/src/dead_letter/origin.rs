@@ -24,6 +24,8 @@ pub mod header {
     pub const REASON: &str = "x-redrive-origin-reason";
     /// When it was first dead-lettered, a timestamp.
     pub const TIME: &str = "x-redrive-origin-time";
+    /// When it first failed, a timestamp. Absent if the origin's time is the same.
+    pub(crate) const FIRST_FAILURE: &str = "x-redrive-first-failure";
     /// The user who first published it. The property `user_id` can only name the replay's user.
     pub const USER_ID: &str = "x-redrive-origin-user-id";
     /// On a set-aside or restored message: the exchange through which it had reached its dead-letter queue.

@@ -69,7 +69,7 @@ const SET_ASIDE_HEADERS: [&str; 6] = [
 ];
 
 /// Those of Redrive's headers whose type depends on the consumer. All others are always strings.
-const TYPED_HEADERS: [(&str, TypedHeader); 8] = [
+const TYPED_HEADERS: [(&str, TypedHeader); 9] = [
     (header::COUNT, TypedHeader::Integer),
     (header::RECOVERIES, TypedHeader::Integer),
     (header::EXCUSED, TypedHeader::Integer),
@@ -77,6 +77,7 @@ const TYPED_HEADERS: [(&str, TypedHeader); 8] = [
     (header::AT, TypedHeader::Integer),
     (header::SET_ASIDE_AT, TypedHeader::Integer),
     (origin::TIME, TypedHeader::Timestamp),
+    (origin::FIRST_FAILURE, TypedHeader::Timestamp),
     (origin::KEYS, TypedHeader::List),
 ];
 
@@ -135,6 +136,8 @@ pub fn rewrite(
 pub(crate) struct DeadLetterIdentity {
     id: String,
     first: Option<Death>,
+    /// In seconds since 1970. Set if the origin headers don't have that time.
+    first_failure: Option<u64>,
     header_types: HeaderTypes,
 }
 
@@ -145,14 +148,18 @@ impl DeadLetterIdentity {
             HeaderTypes::Any => framework::accepted_header_types(message),
             HeaderTypes::Strings => requested,
         };
-        Self { id, first: first_failure(message), header_types }
+        Self { id, first: first_failure(message), first_failure: None, header_types }
+    }
+
+    pub(crate) fn with_first_failure(self, first_failure: Option<u64>) -> Self {
+        Self { first_failure, ..self }
     }
 }
 
 /// As [`rewrite`], for a message that was edited since it was read.
 pub(crate) fn rewrite_edited(
     message: Message,
-    DeadLetterIdentity { id, first, header_types }: DeadLetterIdentity,
+    DeadLetterIdentity { id, first, first_failure, header_types }: DeadLetterIdentity,
     to: PublishAddress<'_>,
     purpose: Purpose,
     rewriting: &Rewriting,
@@ -162,6 +169,8 @@ pub(crate) fn rewrite_edited(
     check(&message, rewriting, wire)?;
     let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
     let mut origin_headers = origin_headers(&message, first);
+    origin_headers
+        .extend(first_failure.map(|time| (origin::FIRST_FAILURE.to_owned(), HeaderValue::Timestamp(time))));
     header_types.convert(&mut origin_headers, &TYPED_HEADERS);
     let counters = list_resets(&message);
     let mut properties = strip(message.properties, to.routing_key, purpose, &counters, rewriting);

@@ -435,9 +435,10 @@ impl ReplayClassifier {
         to: PublishAddress<'_>,
         purpose: Purpose,
     ) -> MessageDecision {
-        let identity = self.identify(&message);
-        let now = (self.clock)();
         let context = self.failure_context();
+        let first_failure = (purpose == Purpose::Replay).then(|| context.first_failure_to_keep(&message));
+        let identity = self.identify(&message).with_first_failure(first_failure.flatten());
+        let now = (self.clock)();
         let edit = self.changing_edit().filter(|_| purpose == Purpose::Replay);
         if edit.is_some() && failure::Failure::read(&message, context).is_foreign(context.queues) {
             return MessageDecision::Leave(KeptReason::EditNotApplicable(EditFailure::OtherQueue));
@@ -567,12 +568,14 @@ impl MessageClassifier for ReplayClassifier {
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use super::*;
+    use crate::framework::{FrameworkColumn, FrameworkTable};
     use crate::message::{HeaderTable, Outgoing, Properties};
     use crate::selection::Criteria;
     use crate::selection::schedule::RecoverySchedule;
     use crate::settings::FailureHandling;
 
     const FENCE: RunFence = RunFence { count: 5, time: 500_500 };
+    const FIRST: u64 = 1_800_000_000;
     const WIRE: Wire = Wire { frame_max: 131_072, max_body: Some(100) };
 
     fn classifier(target: ReplayTarget, criteria: Criteria, limit_queue: Option<&str>) -> ReplayClassifier {
@@ -713,6 +716,27 @@ mod tests {
             assert_eq!(properties.header(header::SET_ASIDE_BY), Some(&"shop/run".into()));
             assert_eq!(properties.header(header::COUNT), Some(&HeaderValue::I64(0)));
             assert_eq!(properties.header(header::SUPERSEDED), None);
+        }
+    }
+
+    #[test]
+    fn first_failure_is_kept_through_any_number_of_replays() {
+        let mut classifier = classifier(queue(), Criteria::default(), None);
+        let by_library = |seconds: u64| ("failed-at", HeaderValue::Timestamp(seconds));
+        let row = [(FrameworkColumn::FailureTime, "failed-at".to_owned())];
+        classifier.selection = classifier.selection.with_frameworks(FrameworkTable::with_row(row.into()));
+        let failures: [&dyn Fn(u64) -> (&'static str, HeaderValue); 2] =
+            [&|time| died_at("shop", time), &by_library];
+        for fail in failures {
+            let mut message = with([fail(FIRST)]);
+            for later in [FIRST + 40, FIRST + 80] {
+                let (replayed, _) = published(classifier.route(message, FENCE));
+                message = with([fail(later)]);
+                let mut headers = replayed.properties.headers.unwrap();
+                headers.append(message.properties.headers.as_mut().unwrap());
+                message.properties.headers = Some(headers);
+                assert_eq!(classifier.failure_context().first_failure(&message, later), FIRST);
+            }
         }
     }
 

@@ -153,7 +153,7 @@ pub(crate) fn approvable<'a>(
     if !errors.is_empty() {
         return conflict(&format!("the {noun} can't start: {}", errors.join("; ")));
     }
-    if plan.matching == 0 {
+    if plan.max_messages() == 0 || plan.matching == 0 {
         return conflict("the plan selects no messages: there is nothing to approve");
     }
     Ok(plan)

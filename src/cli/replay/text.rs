@@ -99,7 +99,7 @@ pub(super) fn planned_action(
     plans: &[(&DlqReplay, &ReplayPlan)],
     capabilities: Capabilities,
 ) -> String {
-    let seen = plans.iter().map(|(replay, plan)| most(replay, plan).min(plan.matching)).sum();
+    let seen = plans.iter().map(|(replay, plan)| most(replay, plan).min(plan.movable())).sum();
     let mut open = plans.iter().filter(|(replay, plan)| may_move_unseen(replay, plan));
     let rest = match open.next().map(|(replay, _)| replay.message_limit()) {
         None => "",

@@ -72,7 +72,7 @@ pub(in crate::console) async fn show(
         }
         div #planned data-live { (planned.render(&queue_path, &MessageFilter::default(), words)) }
         div #controls data-live { form.actions method="post" {
-            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (verb) " " (bound) (counted(total, words.message)) } }
+            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" disabled[total == 0] { "Start: " (verb) " " (bound) (counted(total, words.message)) } }
             @if let Ended(_) = state.stage { a.button href=(queue_path) { "Back to the " (words.queue) } }
             @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
         } }

@@ -38,6 +38,8 @@ use crate::resources::{
 
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;
+/// The highest value of `maxReplaysPerMessage`.
+const MAX_REPLAYS: i32 = 100;
 /// The operator cancels a plan that is not started within this time.
 const PLAN_LIFETIME: &str = "1h";
 
@@ -57,6 +59,9 @@ pub(in crate::console) struct ReplayForm {
     rate: i32,
     #[serde(default)]
     is_adaptive: bool,
+    /// Whether messages move even if they have reached the default limit of replays.
+    #[serde(default)]
+    ignores_replay_limit: bool,
     justification: String,
     /// Without a cluster: a queue that gets all messages.
     #[serde(default)]
@@ -344,6 +349,9 @@ fn fields(
             "Adaptive pace"
             small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. It stops moving a cause that keeps failing. The order of the " (words.messages) " changes." }
         } } }
+        @if !is_aside { label.choice { input type="checkbox" name="ignores_replay_limit" value="true" checked[form.ignores_replay_limit]; span {
+            "Replay again" small { "Also moves " (words.messages) " that were replayed three times or more, by raising maxReplaysPerMessage to " (MAX_REPLAYS) "." }
+        } } }
         @if is_direct && watches_consumers {
             label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {
                 "Without consumers" small { "Moves " (words.messages) " even if their target has no consumer. Otherwise the replay waits for one. This turns the adaptive pace off, because no consumer would test a cause." }
@@ -433,6 +441,7 @@ async fn make_plan(
         "select": (select != Selection::default()).then_some(select),
         "pace": {"messagesPerSecond": form.rate},
         "guard": form.without_consumers.then(|| json!({"requireConsumers": false})),
+        "maxReplaysPerMessage": form.ignores_replay_limit.then_some(MAX_REPLAYS),
         "allowFanout": form.allow_fanout,
         "adaptivePace": form.is_adaptive && !form.without_consumers,
         "justification": form.justification,

@@ -215,12 +215,14 @@ async fn controls(
         (true, None) => ("resume", proceed_button(replay, "Start", words)),
     };
     let is_enabled = may_change && !replay.spec.cancel;
+    let has_movable =
+        replay.plan().is_some_and(|plan| plan.max_messages() > 0 || replay.admission().is_some());
     let is_unapprovable =
         replay.phase() == Some(ReplayReason::AwaitingApproval) && has_unmapped_requester(replay);
     Ok(html! {
         form.actions method="post" {
             @if let Some(plan) = replay.plan() { input type="hidden" name="plan" value=(plan.hash); }
-            button class={ "button " (class) } formaction={ (path(replay)) "/" (action) } disabled[!is_enabled || is_unapprovable || replay.plan().is_none()] { (label) }
+            button class={ "button " (class) } formaction={ (path(replay)) "/" (action) } disabled[!is_enabled || is_unapprovable || !has_movable] { (label) }
             @if awaits_test { button.button formaction={ (path(replay)) "/suspend" } disabled[!is_enabled] { "Pause the tests" } }
             button.button.danger formaction={ (path(replay)) "/cancel" } disabled[!is_enabled] { "Cancel the " (replay.spec.operation().noun()) }
             @if !may_change { span.muted { (NO_REQUESTER) } }

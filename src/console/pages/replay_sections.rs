@@ -30,7 +30,7 @@ const APPROVAL_LIFETIME: std::time::Duration = std::time::Duration::from_secs(24
 
 /// The messages that a replay will move, by its plan and its limits.
 pub(super) fn expected(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
-    replay.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching))
+    replay.message_limit().map_or(plan.movable(), |limit| limit.min(plan.movable()))
 }
 
 /// As [`expected`], including the messages of planned groups that the plan could not see.

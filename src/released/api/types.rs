@@ -124,6 +124,7 @@ frozen_struct! {
         findings: Vec<Finding>,
         expected_duration: Option<Duration>,
     }
+    added { staying }
 }
 
 frozen_struct! {

@@ -50,7 +50,12 @@ impl ReplayPlan {
 
     /// The number of messages that an approval or a budget must allow, before any limit.
     pub(crate) fn max_messages(&self) -> i64 {
-        if self.has_unseen_messages() { self.in_queue } else { self.matching }
+        if self.has_unseen_messages() { self.in_queue } else { self.movable() }
+    }
+
+    /// The matching messages that can move.
+    pub(crate) fn movable(&self) -> i64 {
+        (self.matching - self.staying.unwrap_or_default()).max(0)
     }
 }
 

@@ -113,7 +113,7 @@ pub(crate) struct DlqReplaySpec {
 
     /// How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue
     /// replay-limit if the pipeline has quarantine queues, otherwise it stays. Setting aside and
-    /// discarding have no such limit. Default 3.
+    /// discarding have no such limit. Test messages and the replays of recovery don't count. Default 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100))]
     pub max_replays_per_message: Option<i32>,

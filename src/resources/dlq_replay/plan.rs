@@ -46,6 +46,7 @@ impl From<PlannedReplay> for ReplayPlan {
             made: now(),
             in_queue: count(plan.in_queue),
             matching: count(summary.matching),
+            staying: Some(count(summary.left_behind())).filter(|count| *count > 0),
             matching_bytes: Some(count(summary.matching_bytes)),
             route_count: i64::try_from(plan.routes.len()).unwrap_or(i64::MAX),
             routes: plan.routes.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)).collect(),

@@ -149,7 +149,10 @@ pub(crate) struct ReplayPlan {
     pub in_queue: i64,
     /// Messages that match the selection.
     pub matching: i64,
-    /// Their size in bytes, with headers.
+    /// How many of them stay in the queue, such as after too many replays. The findings have the reasons.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub staying: Option<i64>,
+    /// The size of the matching messages in bytes, with headers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matching_bytes: Option<i64>,
     /// The 20 largest causes of the matching messages, the largest first.

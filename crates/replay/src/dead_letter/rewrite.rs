@@ -26,6 +26,9 @@ pub mod header {
     pub const COUNT: &str = "x-redrive-replay-count";
     /// How many of those replays were automatic, a whole number. They don't count towards `maxReplaysPerMessage`.
     pub const RECOVERIES: &str = "x-redrive-recovery-count";
+    /// How many of those replays were test messages of a user's replay, a whole number. They don't count towards
+    /// `maxReplaysPerMessage`.
+    pub(crate) const TESTS: &str = "x-redrive-test-count";
     /// How many of the automatic replays used no attempt, a whole number. Absent if none did.
     pub const EXCUSED: &str = "x-redrive-excused-count";
     /// How many retries the circuit breaker has skipped, a whole number. Absent if it has skipped none.
@@ -69,9 +72,10 @@ const SET_ASIDE_HEADERS: [&str; 6] = [
 ];
 
 /// Those of Redrive's headers whose type depends on the consumer. All others are always strings.
-const TYPED_HEADERS: [(&str, TypedHeader); 9] = [
+const TYPED_HEADERS: [(&str, TypedHeader); 10] = [
     (header::COUNT, TypedHeader::Integer),
     (header::RECOVERIES, TypedHeader::Integer),
+    (header::TESTS, TypedHeader::Integer),
     (header::EXCUSED, TypedHeader::Integer),
     (header::SKIPPED_RETRIES, TypedHeader::Integer),
     (header::AT, TypedHeader::Integer),
@@ -112,6 +116,23 @@ const MAX_EXPIRATION: u64 = 315_360_000_000;
 #[must_use]
 pub fn replays(message: &Message) -> u64 {
     message.properties.header(header::COUNT).and_then(read_integer).unwrap_or_default()
+}
+
+/// How many of a message's replays were tests.
+pub(crate) fn test_count(properties: &Properties) -> u64 {
+    properties.header(header::TESTS).and_then(read_integer).unwrap_or_default()
+}
+
+/// A replayed message whose replay counts as a test. `None` if its headers have no room for that.
+pub fn as_test(message: &Outgoing, frame_max: u32) -> Option<Outgoing> {
+    let count = test_count(&message.properties).saturating_add(1);
+    let count = match message.properties.header(header::COUNT)? {
+        HeaderValue::I64(_) => HeaderValue::I64(i64::try_from(count).ok()?),
+        _ => count.to_string().as_str().into(),
+    };
+    let mut test = message.clone();
+    test.properties.headers.get_or_insert_default().insert(header::TESTS.to_owned(), count);
+    (frame_max == 0 || size::header_frame(&test.properties) <= frame_max as usize).then_some(test)
 }
 
 /// The message as it will be published at `now`, in milliseconds since 1970.

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::engine::outcome::ReplayOutcome;
 use crate::engine::{DeliveredMessage, PassEnd};
+use crate::message::fingerprint::Fingerprint;
 use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, ReplayRound, TargetSample};
 use crate::results::progress::FinishedMessages;
 use crate::settings::RunPace;
@@ -290,6 +291,10 @@ impl Policy for AdaptiveRounds {
         let RoundStage::Moving(round) = &mut self.stage else { return false };
         let wanted = message.fingerprint.and_then(|fingerprint| round.wanted.get_mut(&fingerprint.0));
         wanted.filter(|count| **count > 0).map(|count| *count -= 1).is_some()
+    }
+
+    fn is_test(&self, message: Fingerprint) -> bool {
+        self.pace.is_test(message.0)
     }
 
     fn needs_another_pass(&self) -> bool {

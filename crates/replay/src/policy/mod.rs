@@ -25,6 +25,7 @@ pub(crate) use self::situation::Situation;
 pub use self::situation::{AdaptiveMode, LeasedRun, PartFacts, PolicyFindings};
 pub use self::survey::{SurveyItem, SurveyResult};
 use crate::engine::DeliveredMessage;
+use crate::message::fingerprint::Fingerprint;
 use crate::selection::message_groups::GroupKey;
 
 pub(crate) trait Policy: Debug + Send + Sync {
@@ -35,6 +36,11 @@ pub(crate) trait Policy: Debug + Send + Sync {
     /// Whether a selected message may move in this pass.
     fn admits(&mut self, _message: &DeliveredMessage, _situation: &Situation<'_>) -> bool {
         true
+    }
+
+    /// Whether an admitted message is a test, even if other messages of its pass are not.
+    fn is_test(&self, _message: Fingerprint) -> bool {
+        false
     }
 
     /// Whether the admitted messages of a group that has not begun must wait for a later pass after all.

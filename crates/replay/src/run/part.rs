@@ -7,6 +7,7 @@ use super::state::{PartEnd, PartState};
 use crate::engine::outcome::{Checkpoint, Counts};
 use crate::engine::{DeliveredMessage, PassState};
 use crate::evidence::{ConsumerSample, Evidence};
+use crate::message::fingerprint::Fingerprint;
 use crate::policy::{self, Notice, PartFacts, Permit, Policy, Situation};
 use crate::selection::message_groups::GroupKey;
 use crate::settings::{ReplayControls, RunFence};
@@ -172,6 +173,13 @@ impl Part {
         policies.iter().for_each(|policy| policy.report(&mut self.state.findings));
         self.policies = policies;
         answer
+    }
+
+    /// Whether a message that moves now is a test of a user's replay. Recovery has its own count.
+    pub fn is_test(&self, message: Fingerprint) -> bool {
+        let is_test = self.state.activity.phase == PartPhase::Testing
+            || self.policies.iter().any(|policy| policy.is_test(message));
+        is_test && !self.facts.is_automatic
     }
 
     /// The strictest permit of its policies.

@@ -12,7 +12,7 @@ use crate::dead_letter::compatibility::{
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::{
-    DeadLetterIdentity, PublishAddress, Purpose, Wire, header, replays, rewrite_edited,
+    DeadLetterIdentity, PublishAddress, Purpose, Wire, header, replays, rewrite_edited, test_count,
 };
 use crate::dead_letter::{broker_rules, envelope, failure, origin};
 use crate::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
@@ -339,8 +339,8 @@ impl ReplayClassifier {
         let original = needs_original.then(|| message.clone());
         let is_over_limit = match self.scheduler(fence.time) {
             None => {
-                replays(&message).saturating_sub(recoveries(&message))
-                    >= u64::from(self.rewriting.max_replays)
+                let uncounted = recoveries(&message).saturating_add(test_count(&message.properties));
+                replays(&message).saturating_sub(uncounted) >= u64::from(self.rewriting.max_replays)
             }
             Some(scheduler) => match scheduler.schedule(&message) {
                 Ok(MessageSchedule::Due) => {
@@ -568,6 +568,7 @@ impl MessageClassifier for ReplayClassifier {
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use super::*;
+    use crate::dead_letter::rewrite::as_test;
     use crate::framework::{FrameworkColumn, FrameworkTable};
     use crate::message::{HeaderTable, Outgoing, Properties};
     use crate::selection::Criteria;
@@ -738,6 +739,18 @@ mod tests {
                 assert_eq!(classifier.failure_context().first_failure(&message, later), FIRST);
             }
         }
+    }
+
+    #[test]
+    fn tests_do_not_use_up_the_replays_of_a_message() {
+        let classifier = classifier(queue(), Criteria::default(), None);
+        let mut message = Message::default();
+        for is_test in [true, true, false, true, false] {
+            let (replayed, _) = published(classifier.route(message, FENCE));
+            let sent = if is_test { as_test(&replayed, WIRE.frame_max).unwrap() } else { replayed };
+            message = Message { properties: sent.properties, ..Message::default() };
+        }
+        assert_eq!(classifier.route(message, FENCE), MessageDecision::Leave(KeptReason::TooManyReplays));
     }
 
     #[test]

@@ -31,6 +31,7 @@ impl JointProgress {
         let status = sum.status.get_or_insert_default();
         if let Some(plan) = &mut status.plan {
             plan.matching = planned;
+            plan.staying = None;
             // The screen would take the hash of another part for a new plan.
             plan.hash.clear();
         }

@@ -246,8 +246,17 @@ pub(super) fn end_if_nothing_is_selected(
 ) -> Decision {
     let words = pipeline.spec.broker.capabilities().words;
     let replay = &facts.replay;
-    if plan.matching > 0 || time_until_start(facts).is_some() {
+    if time_until_start(facts).is_some() {
         return Continue(());
+    }
+    if plan.matching > 0 {
+        // No user can approve zero messages.
+        let needs_approval = || matches!(approval::state(facts, pipeline, plan), ApprovalState::Missing(_));
+        let text =
+            format!("none of the selected {} can move: {} why", words.messages, FieldPhrase::PlanShows);
+        return end_if(
+            (plan.max_messages() == 0 && needs_approval()).then_some((ReplayReason::PreflightFailed, text)),
+        );
     }
     if let Some(finding) = replay.finding(FindingCode::ScanLimit) {
         return end((

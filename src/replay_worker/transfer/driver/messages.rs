@@ -1,6 +1,9 @@
 //! The way of a selected message through the driver: classified, published, recorded.
 
+use std::sync::Arc;
+
 use futures::FutureExt;
+use redrive_replay::dead_letter::rewrite::as_test;
 use redrive_replay::engine::{CommandNumber, DeliveredMessage, EngineEvent, MessageLabel, Tag};
 use redrive_replay::results::returns::SentMessage;
 use redrive_replay::run::RunEvent;
@@ -48,8 +51,20 @@ impl Driver<'_> {
     pub(super) fn publish(&mut self, tag: Tag) {
         let Some(session) = &self.session else { return };
         let outgoing = self.contents.get_mut(&tag).and_then(|content| {
+            let is_first = content.publish == 0;
             self.publishes += 1;
             content.publish = self.publishes;
+            // A test does not use up the replays of its message. A repeated publish is counted already.
+            let is_test = is_first
+                && content.return_key.is_some()
+                && content.fingerprint.is_some_and(|one| self.run.parts()[content.part].is_test(one));
+            if is_test && let Some(pending) = content.outgoing.as_mut().and_then(Arc::get_mut) {
+                let transfer = &self.tracked[content.part].transfer;
+                let test = as_test(&pending.message, transfer.facts().max_header_size);
+                if let Some(test) = test.filter(|test| transfer.can_publish(test)) {
+                    pending.message = test;
+                }
+            }
             content.outgoing.take()
         });
         if outgoing.is_none_or(|outgoing| session.link.publish(tag, outgoing).is_err()) {

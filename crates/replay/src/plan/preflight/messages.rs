@@ -78,15 +78,22 @@ fn check_selected(
             words.queue
         ),
     );
-    let max_replays = names.name(NamedSetting::MAX_REPLAYS);
-    let or_quarantine = names.pipeline_advice(", or set a quarantine in the pipeline");
+    let max_replays = match names {
+        SettingNames::Fields | SettingNames::Flags => names.name(NamedSetting::MAX_REPLAYS),
+        SettingNames::Form(_) => "the limit of replays".to_owned(),
+    };
+    let remedy = match names {
+        SettingNames::Fields => format!(
+            "raise that limit in a new replay ({}, or \"Replay again\" in the console's form)",
+            NamedSetting::MAX_REPLAYS.flag
+        ),
+        SettingNames::Flags => "raise that limit".to_owned(),
+        SettingNames::Form(_) => "choose \"Replay again\" in the form".to_owned(),
+    };
     count(
         FindingCode::TooManyReplays,
         left(KeptReason::TooManyReplays),
-        &format!(
-            "have reached {max_replays} and stay in the {}: raise that limit{or_quarantine}",
-            words.queue
-        ),
+        &format!("have reached {max_replays} and stay in the {}: {remedy}", words.queue),
     );
     count(
         FindingCode::ReplayLimit,

@@ -13,6 +13,7 @@ mod tally;
 #[cfg(test)]
 mod tests;
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 pub(crate) use self::causes::RemainingCauses;
@@ -96,6 +97,8 @@ pub struct AdaptivePace {
     rate: AdaptiveRate,
     live_failures: LiveFailures,
     round: Option<OpenRound>,
+    /// The ids of the last round's messages that test their cause.
+    round_tests: HashSet<u64>,
     kind: AttemptKind,
     read_began: Duration,
     search_began: Option<Duration>,
@@ -108,6 +111,11 @@ pub struct AdaptivePace {
 }
 
 impl AdaptivePace {
+    /// Whether a message of the current round tests its cause.
+    pub(crate) fn is_test(&self, id: u64) -> bool {
+        self.round_tests.contains(&id)
+    }
+
     /// It starts at the first step of the ramp, or else at a quarter of the limit.
     #[must_use]
     pub fn new(settings: AdaptiveSettings, pace: &RunPace) -> Self {
@@ -122,6 +130,7 @@ impl AdaptivePace {
             rate: AdaptiveRate::new(first_rate),
             live_failures: LiveFailures::default(),
             round: None,
+            round_tests: HashSet::new(),
             kind: AttemptKind::First,
             read_began: Duration::ZERO,
             search_began: None,
@@ -219,7 +228,9 @@ impl AdaptivePace {
         let RoundPace { per_second, length } = self.choose_pace(messages.first(), pace, now);
         messages
             .truncate((u64::from(per_second) * (length * slowdown).as_secs()).max(TEST_MESSAGES) as usize);
-        let is_test = messages.iter().all(|one| self.groups.of(one).state() == GroupState::Untested);
+        let is_untested = |one: &&WaitingMessage| self.groups.of(one).state() == GroupState::Untested;
+        let is_test = messages.iter().all(|one| is_untested(&one));
+        self.round_tests = messages.iter().filter(is_untested).chain(&tests).map(|one| one.id).collect();
         messages.extend(tests);
         if !pace.pause.is_zero() && !is_test {
             messages.truncate(pace.batch as usize);

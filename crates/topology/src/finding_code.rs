@@ -41,6 +41,7 @@ finding_codes! {
     BacklogOutrunsCopies,
     BacklogUnknown,
     BrokerAlarm,
+    CauseNotFound,
     CollectsUnroutable,
     /// Some messages are identical.
     CollidingIds,
@@ -99,6 +100,7 @@ finding_codes! {
     MessagesTooLarge,
     /// The plan leaves messages to other replays, and therefore has to stay exact.
     MessagesWithheld,
+    NoCopyKept,
     /// The target has no dead-letter route, on RabbitMQ.
     NoDeadLetterExchange,
     /// The target has no dead-letter route, on SQS.

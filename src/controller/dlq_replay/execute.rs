@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
@@ -14,6 +15,7 @@ use super::update_status::{conclude, save};
 use super::{ReplayError, decoded, finalizer, finished_replays, history, resolve, uid};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
+use crate::controller::events::EventKind;
 use crate::controller::retry_pipeline::replay_endpoint;
 use crate::kubernetes::replay::WorkerInput;
 use crate::replay_worker::plan::NewPlan;
@@ -107,7 +109,14 @@ async fn save_plan(
         context.replays.stored_plans.save(replay, &mut shown, &messages, words).await?;
     }
     let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, "the plan is complete");
+    let unknown_causes = shown.finding(FindingCode::CauseNotFound).map(str::to_owned);
     save(replay, &update, context, |status| status.plan = Some(shown)).await?;
+    // The rule of recovery lists causes that need not exist.
+    if let Some(message) = unknown_causes.filter(|_| !replay.is_automatic()) {
+        let reason = FindingCode::CauseNotFound.as_str();
+        let action = replay.spec.operation().as_str();
+        context.events.publish(replay, EventKind::Warning, reason, action, &message).await;
+    }
     context.replays.plans.on_saved(&uid(replay));
     Ok(())
 }

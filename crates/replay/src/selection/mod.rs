@@ -160,7 +160,7 @@ impl CompiledSelection {
         }
         let frameworks = FrameworkTable::default();
         let paths = expression.as_ref().map(Expression::body_paths).unwrap_or_default();
-        let notes = SelectionNotes::new(paths, criteria.message_ids.clone());
+        let notes = SelectionNotes::new(paths, criteria.message_ids.clone(), criteria.causes.clone());
         Ok(Self { notes, criteria, frameworks, patterns, expression, fingerprints, is_for_discard: false })
     }
 
@@ -214,6 +214,9 @@ impl CompiledSelection {
         if let Some(id) = &parsed.message.properties.message_id {
             self.notes.unseen_ids.remove(id);
         }
+        if !self.notes.unseen_causes.is_empty() && !self.failure_context().is_hidden(parsed.message) {
+            self.note_cause(parsed);
+        }
         if !self.fingerprints.is_empty() {
             let Some(left @ 1..) = self.fingerprints.get_mut(&parsed.fingerprint()) else {
                 return SelectionAnswer::No;
@@ -223,6 +226,16 @@ impl CompiledSelection {
         let answer = self.apply_filters(parsed, !self.fingerprints.is_empty(), fence);
         self.add_notes(parsed.message, &answer);
         answer
+    }
+
+    fn note_cause(&mut self, parsed: &ParsedMessage<'_>) {
+        let mut unseen = std::mem::take(&mut self.notes.unseen_causes);
+        while let Some(id) = self.find_cause(parsed, &unseen).cloned() {
+            unseen.remove(&id);
+        }
+        self.notes.unseen_causes = unseen;
+        let CauseValues { id, cause, .. } = parsed.cause(self.failure_context());
+        self.notes.add_cause(id, cause);
     }
 
     fn add_notes(&mut self, message: &Message, answer: &SelectionAnswer) {
@@ -249,6 +262,7 @@ impl CompiledSelection {
     pub(crate) fn select_listed(&mut self, parsed: &ParsedMessage<'_>, fence: RunFence) -> SelectionAnswer {
         // The selection that has listed the messages has seen the other ids.
         self.notes.unseen_ids.clear();
+        self.notes.unseen_causes.clear();
         self.apply_filters(parsed, true, fence)
     }
 
@@ -327,18 +341,20 @@ impl CompiledSelection {
     }
 
     fn fits_cause(&self, parsed: &ParsedMessage<'_>) -> bool {
-        let causes = &self.criteria.causes;
-        if causes.is_empty() {
-            return true;
-        }
+        self.criteria.causes.is_empty() || self.find_cause(parsed, &self.criteria.causes).is_some()
+    }
+
+    /// The first of the listed ids that names the message: that of its cause, of its variant, or its earlier id.
+    fn find_cause<'a>(&self, parsed: &ParsedMessage<'_>, listed: &'a BTreeSet<String>) -> Option<&'a String> {
         let context = self.failure_context();
         let message = parsed.message;
         let CauseValues { id, cause, .. } = parsed.cause(context);
-        let names_variant = || causes.iter().any(|selected| selected.starts_with(id));
-        causes.contains(id)
-            || names_variant() && causes.contains(&CauseVariant::read(message, cause, &self.frameworks).id)
-            || !self.is_for_discard
-                && earlier_id(message, cause, context).is_some_and(|id| causes.contains(&id))
+        let of_variant = || {
+            listed.iter().find(|selected| selected.starts_with(id))?;
+            listed.get(&CauseVariant::read(message, cause, &self.frameworks).id)
+        };
+        let earlier = || listed.get(&(!self.is_for_discard).then(|| earlier_id(message, cause, context))??);
+        listed.get(id).or_else(of_variant).or_else(earlier)
     }
 
     fn fits_routing_key(&self, message: &Message) -> bool {

@@ -1,13 +1,21 @@
 //! What a selection has assumed or could not find during one read. Plans report it before any message moves.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
+use crate::cause::Cause;
 use crate::message::body_fields::to_pointer;
+use crate::message::truncate;
 use crate::payload::Payload;
 use crate::words::BrokerWords;
+
+const MAX_COUNTED_CAUSES: usize = 1_000;
+/// The causes that a warning lists, and the characters of each summary. They fit into a finding.
+const MAX_LISTED_CAUSES: usize = 10;
+const MAX_SUMMARY: usize = 60;
 
 #[derive(Debug, Default)]
 pub(super) struct SelectionNotes {
@@ -18,6 +26,10 @@ pub(super) struct SelectionNotes {
     has_read_payload: bool,
     /// The listed ids that no message has had so far.
     pub(super) unseen_ids: BTreeSet<String>,
+    /// The listed causes and variants that no message has had so far.
+    pub(super) unseen_causes: BTreeSet<String>,
+    /// The summary and the count of each cause that was read while a listed one was unseen, by its id.
+    other_causes: BTreeMap<String, (String, u64)>,
     /// Messages whose age is that since they were published.
     pub(super) by_publish_time: u64,
     pub(super) with_ambiguous_writer: u64,
@@ -30,8 +42,31 @@ pub struct SelectionWarning {
 }
 
 impl SelectionNotes {
-    pub(super) fn new(paths: BTreeSet<Vec<String>>, ids: BTreeSet<String>) -> Self {
-        Self { unseen_paths: paths, unseen_ids: ids, ..Self::default() }
+    pub(super) fn new(paths: BTreeSet<Vec<String>>, ids: BTreeSet<String>, causes: BTreeSet<String>) -> Self {
+        Self { unseen_paths: paths, unseen_ids: ids, unseen_causes: causes, ..Self::default() }
+    }
+
+    pub(super) fn add_cause(&mut self, id: &str, cause: &Cause) {
+        if let Some((_, count)) = self.other_causes.get_mut(id) {
+            *count += 1;
+        } else if self.other_causes.len() < MAX_COUNTED_CAUSES {
+            self.other_causes.insert(id.to_owned(), (truncate(cause.summary(), MAX_SUMMARY).to_owned(), 1));
+        }
+    }
+
+    /// The largest first.
+    fn describe_causes(&self) -> String {
+        let mut causes = Vec::from_iter(&self.other_causes);
+        causes.sort_by_key(|(_, (_, count))| Reverse(*count));
+        let listed = causes.iter().take(MAX_LISTED_CAUSES);
+        let listed =
+            Vec::from_iter(listed.map(|(id, (summary, count))| format!("{id} ({summary}, {count})")))
+                .join(", ");
+        match causes.len() {
+            0 => "there are no causes".to_owned(),
+            1..=MAX_LISTED_CAUSES => format!("the causes are {listed}"),
+            _ => format!("the largest causes are {listed}"),
+        }
     }
 
     pub(super) fn needs_payloads(&self) -> bool {
@@ -58,6 +93,16 @@ impl SelectionNotes {
                 FindingCode::IdNotFound,
                 format!(
                     "some ids match no {message} that was read: check their spelling, or see whether they were replayed or discarded already with `redrive inspect --message-id ID` ({ids})"
+                ),
+            );
+        }
+        if !self.unseen_causes.is_empty() {
+            let ids = list_names(&self.unseen_causes);
+            warn(
+                FindingCode::CauseNotFound,
+                format!(
+                    "some cause ids match no {message} that was read ({ids}): {}",
+                    self.describe_causes()
                 ),
             );
         }

@@ -79,6 +79,11 @@ pub(super) async fn execute(
         ReplayStep::StopWorker => return Ok(WHILE_STOPPING),
         ReplayStep::End(update) => conclude(replay, &update, context).await?,
         ReplayStep::CleanUp { record, has_run } => return clean_up(record, has_run, facts, context).await,
+        ReplayStep::KeepPlan(record, recheck) => {
+            write_records(record, true, facts, context).await?;
+            replays.claims.release(replay);
+            return Ok(recheck);
+        }
         ReplayStep::Delete => finalizer::delete(client, replay).await?,
         ReplayStep::Idle(recheck) => return Ok(recheck),
     }
@@ -167,6 +172,24 @@ async fn adopt_run(kills: Option<i64>, facts: &ReplayFacts<'_>, context: &Contex
     Ok(())
 }
 
+/// Writes what must outlast a replay that has ended. Idempotent.
+async fn write_records(
+    record: Option<ReplayRecord>,
+    has_run: bool,
+    facts: &ReplayFacts<'_>,
+    context: &Context,
+) -> Result<(), WriteError> {
+    let replay = &facts.replay;
+    context.replays.plans.forget(&uid(replay));
+    if let Some(record) = record {
+        history::remember(&context.client, replay, &record).await?;
+    }
+    if has_run {
+        finished_replays::remember(replay, facts.pipeline.as_ref(), context).await?;
+    }
+    Ok(())
+}
+
 async fn clean_up(
     record: Option<ReplayRecord>,
     has_run: bool,
@@ -175,13 +198,7 @@ async fn clean_up(
 ) -> Result<Recheck, ReplayError> {
     let replay = &facts.replay;
     let replays = &context.replays;
-    replays.plans.forget(&uid(replay));
-    if let Some(record) = record {
-        history::remember(&context.client, replay, &record).await?;
-    }
-    if has_run {
-        finished_replays::remember(replay, facts.pipeline.as_ref(), context).await?;
-    }
+    write_records(record, has_run, facts, context).await?;
     if replay.admission().is_some() && !replays.workers.stop(replay).await? {
         return Ok(WHILE_STOPPING);
     }

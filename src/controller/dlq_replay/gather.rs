@@ -26,7 +26,9 @@ pub(super) async fn gather<'a>(
         facts.pipeline = resolve::pipeline(replay, context).await?;
     } else if replay.admission().is_some() {
         while_running(&mut facts, context).await?;
-    } else if replay.metadata.deletion_timestamp.is_none() && !replay.spec.cancel {
+    } else if replay.spec.cancel {
+        facts.pipeline = resolve::pipeline(replay, context).await?;
+    } else if replay.metadata.deletion_timestamp.is_none() {
         // A replay whose facts can't be read must not keep the others waiting.
         before_start(&mut facts, context).await.inspect_err(|_| context.replays.claims.release(seen))?;
     }

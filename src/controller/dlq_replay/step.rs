@@ -43,6 +43,9 @@ pub(super) enum ReplayStep {
         record: Option<ReplayRecord>,
         has_run: bool,
     },
+    /// Writes the records of a rejected request, whose plan recovery needs until the deletion. Decides again after this
+    /// time, or on the next change.
+    KeepPlan(Option<ReplayRecord>, Option<Duration>),
     Delete,
     /// Writes nothing. Decides again after this time, or on the next change.
     Idle(Option<Duration>),

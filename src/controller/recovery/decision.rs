@@ -173,23 +173,28 @@ fn blocks_recovery(replay: &DlqReplay, now: u64) -> bool {
     }
 }
 
+/// What a user can do about a replay that withholds messages. `None` for any other replay.
+fn how_to_release(replay: &DlqReplay) -> Option<&'static str> {
+    let action =
+        if replay.is_rejected() { "delete that rejected request" } else { "approve, resume or cancel it" };
+    replay.withholds_messages().then_some(action)
+}
+
 fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
-    let open = facts.replays.iter().filter(|replay| {
-        !replay.is_automatic() && replay.summary().is_none() && blocks_recovery(replay, facts.now)
-    });
-    let open =
-        open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name, replay.withholds_messages()));
+    let is_open = |replay: &DlqReplay| replay.summary().is_none() || replay.is_rejected();
+    let open = facts
+        .replays
+        .iter()
+        .filter(|replay| !replay.is_automatic() && is_open(replay) && blocks_recovery(replay, facts.now));
+    let open = open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name, how_to_release(replay)));
     let (reason, message) = match open.min() {
         Some((name, other, _)) if *other != facts.pipeline.name_any() => (
             "ManualReplay",
             format!("the replay {name} of the pipeline {other} reads the same DLQ, and has priority"),
         ),
-        Some((name, _, true)) => (
-            "ManualReplay",
-            format!(
-                "the replay {name} is on hold, and may concern any message: approve, resume or cancel it"
-            ),
-        ),
+        Some((name, _, Some(release))) => {
+            ("ManualReplay", format!("the replay {name} is on hold, and may concern any message: {release}"))
+        }
         Some((name, ..)) => ("ManualReplay", format!("the replay {name} has priority, until it ends")),
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",
@@ -254,11 +259,9 @@ fn advance(
 /// Recovery is idle only if no message waits for a user.
 fn without_next_step(facts: &RecoveryFacts<'_>, last: &RecoveryStatus) -> RecoveryStatus {
     let withholding =
-        facts.replays.iter().filter(|replay| facts.census.withheld > 0 && replay.withholds_messages());
-    if let Some(name) = withholding.map(|replay| replay.name_any()).min() {
-        let message = format!(
-            "recovery leaves the due messages to the replay {name}, until you approve, resume or cancel it"
-        );
+        facts.replays.iter().filter_map(|replay| Some((replay.name_any(), how_to_release(replay)?)));
+    if let Some((name, release)) = withholding.min().filter(|_| facts.census.withheld > 0) {
+        let message = format!("recovery leaves the due messages to the replay {name}, until you {release}");
         return with_state(last, RecoveryState::Waiting, "ManualReplay", &message);
     }
     match last.given_up_because.first() {

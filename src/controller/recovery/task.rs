@@ -252,11 +252,11 @@ async fn open_and_count(
     result
 }
 
-/// Whether a replay is an automatic or an open one of the pipeline.
+/// Whether a replay is an automatic, an open or a rejected one of the pipeline.
 fn is_own(replay: &DlqReplay, pipeline: &RetryPipeline) -> bool {
     pipeline.metadata.name.as_ref() == Some(&replay.spec.pipeline_ref.name)
         && replay.metadata.namespace == pipeline.metadata.namespace
-        && (replay.is_automatic() || replay.summary().is_none())
+        && (replay.is_automatic() || replay.summary().is_none() || replay.is_rejected())
 }
 
 /// The pipeline's own replays, and users' replays of a shared DLQ.

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use kube::ResourceExt;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::recovery::undated;
 use redrive_replay::results::progress::FailureTime;
@@ -10,10 +11,12 @@ use redrive_topology::pipeline::Pipeline;
 use redrive_topology::spec::Mode;
 use redrive_topology::validate::Problem;
 
+use super::ReplayChange;
 use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
 use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, RunName};
+use crate::resources::annotations::REPLAY_FINALIZER;
 use crate::resources::conditions::ReplayReason;
 use crate::resources::field_phrase::FieldPhrase;
 use crate::resources::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
@@ -162,8 +165,11 @@ impl DlqReplay {
     }
 
     /// Whether recovery must leave the planned messages, but may move others: a user has paused this replay, or it is a
-    /// discard, set-aside or edit that awaits approval. A paused discard keeps the whole queue.
+    /// discard, set-aside or edit that awaits approval or was rejected. A paused discard keeps the whole queue.
     pub(crate) fn withholds_messages(&self) -> bool {
+        if self.is_rejected() {
+            return true;
+        }
         if self.is_automatic() || self.summary().is_some() {
             return false;
         }
@@ -171,9 +177,31 @@ impl DlqReplay {
             let has_released_queue = self.progress().is_some_and(|progress| progress.queue_released);
             return has_released_queue && self.spec.operation() != ReplayOperation::Discard;
         }
-        self.phase() == Some(ReplayReason::AwaitingApproval)
-            && (self.spec.operation() != ReplayOperation::Replay || self.spec.edit().is_some())
+        self.phase() == Some(ReplayReason::AwaitingApproval) && self.opposes_recovery()
+    }
+
+    /// Whether it asks for something other than an unchanged replay of messages in the DLQ.
+    fn opposes_recovery(&self) -> bool {
+        (self.spec.operation() != ReplayOperation::Replay || self.spec.edit().is_some())
             && self.spec.from() == (ReplayFrom::DeadLetter {})
+    }
+
+    /// Whether such a request was cancelled instead of approved. The finalizer keeps its plan until it is deleted. A plan
+    /// that its requester has not started is no request yet.
+    pub(crate) fn is_rejected(&self) -> bool {
+        let is_by_reviewer =
+            self.cancelled_by().is_some_and(|user| Some(user) != self.spec.requested_by.as_ref());
+        self.spec.cancel
+            && self.lacks_approval()
+            && self.opposes_recovery()
+            && (!self.spec.suspend || is_by_reviewer)
+            && self.finalizers().iter().any(|finalizer| finalizer == REPLAY_FINALIZER)
+    }
+
+    /// The user who has set `spec.cancel`, if the status records that.
+    pub(crate) fn cancelled_by(&self) -> Option<&String> {
+        let is_cancellation = |change: &&ReplayChange| change.settings.contains("\"cancel\":true");
+        self.status.as_ref()?.changes.iter().find(is_cancellation)?.by.as_ref()
     }
 
     /// Why a replay with `spec.cancel` ends.

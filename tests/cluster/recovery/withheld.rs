@@ -30,6 +30,14 @@ async fn recovery_leaves_old_undated_messages_and_those_of_an_unapproved_discard
     world.until_messages(&[(DLQ, 5), (SOURCE, 0)]).await;
 
     world.edit_replay("discard", json!({"cancel": true})).await;
+    let rejected = world.until_phase("discard", "Cancelled").await.status.unwrap().summary.unwrap();
+    assert!(rejected.message.contains("until you delete this request"), "{}", rejected.message);
+    world
+        .until_recovery("leaves the rejected", |status| status.message.contains("that rejected request"))
+        .await;
+    world.until_messages(&[(DLQ, 5), (SOURCE, 0)]).await;
+
+    world.delete_replay("discard").await;
     world.until_messages(&[(DLQ, 2), (SOURCE, 0)]).await;
     world.leave().await;
 }

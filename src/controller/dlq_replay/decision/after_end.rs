@@ -11,10 +11,12 @@ use crate::resources::{DlqReplay, ReplaySummary};
 
 /// Records the replay and removes its worker, while the finalizer still prevents the deletion.
 pub(super) fn clean_up(replay: &DlqReplay) -> Decision {
+    let is_deleted = replay.metadata.deletion_timestamp.is_some();
     let record = history::record(replay);
     let has_run = record.is_some() || has_selected_nothing(replay);
-    step_if(finalizer::has(replay), ReplayStep::CleanUp { record, has_run })?;
-    step_if(replay.metadata.deletion_timestamp.is_some(), ReplayStep::Idle(None))
+    let keeps_plan = replay.is_rejected() && !is_deleted;
+    step_if(finalizer::has(replay) && !keeps_plan, ReplayStep::CleanUp { record, has_run })?;
+    step_if(is_deleted, ReplayStep::Idle(None))
 }
 
 /// Whether a replay has ended with an empty selection. It must not move later messages if it is applied again, but its
@@ -40,6 +42,7 @@ pub(super) fn expire(facts: &ReplayFacts, summary: &ReplaySummary) -> ReplayStep
     let ttl = facts.replay.spec.ttl_after_finished;
     match ttl.map(|ttl| ttl.to_std().saturating_sub(facts.since(&summary.finished))) {
         Some(Duration::ZERO) => ReplayStep::Delete,
+        left if facts.replay.is_rejected() => ReplayStep::KeepPlan(history::record(&facts.replay), left),
         left => ReplayStep::Idle(left),
     }
 }

@@ -38,13 +38,19 @@ fn untouched(why: &str, replay: &DlqReplay, words: BrokerWords) -> String {
     )
 }
 
-pub(super) fn end_if_cancelled_or_copied(replay: &DlqReplay, words: BrokerWords) -> Decision {
-    end_if(
-        replay
-            .spec
-            .cancel
-            .then(|| (ReplayReason::Cancelled, untouched(&replay.cancellation(), replay, words))),
-    )?;
+pub(super) fn end_if_cancelled_or_copied(facts: &ReplayFacts) -> Decision {
+    let replay = &facts.replay;
+    let words = facts.capabilities().words;
+    if replay.spec.cancel {
+        let mut text = untouched(&replay.cancellation(), replay, words);
+        if replay.is_rejected()
+            && facts.pipeline.as_ref().is_some_and(|pipeline| pipeline.spec.recovery.is_some())
+        {
+            text +=
+                &format!("; recovery leaves the planned {} until you delete this request", words.messages);
+        }
+        return end((ReplayReason::Cancelled, text));
+    }
     let text =
         "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
     end_if(history::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))

@@ -23,7 +23,7 @@ pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
         step_if(!finalizer::has(replay), ReplayStep::AddFinalizer)?;
 
         if replay.admission().is_none() {
-            before_start::end_if_cancelled_or_copied(replay, facts.capabilities().words)?;
+            before_start::end_if_cancelled_or_copied(facts)?;
             before_start::end_if_plan_has_expired(facts)?;
             let pipeline = before_start::await_pipeline(facts)?;
             before_start::end_if_refused(facts, pipeline)?;

@@ -217,6 +217,10 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update, delete]
+  # The account of the replay workers owns their Jobs, so that an uninstallation leaves no worker behind.
+  - apiGroups: [""]
+    resources: [serviceaccounts]
+    verbs: [get]
   # The reason why a replay worker doesn't start.
   - apiGroups: [""]
     resources: [pods, events]

@@ -41,6 +41,7 @@ mod manifest;
 mod names;
 mod output;
 mod plan;
+mod probe;
 mod queue_access;
 mod reconcile;
 mod replay;
@@ -139,6 +140,9 @@ enum Command {
     /// Run one DlqReplay; the operator's Jobs start it.
     #[command(hide = true)]
     ReplayWorker(Box<replay_worker::ReplayWorkerArguments>),
+    /// Probe the server of this pod; the chart's probes run it.
+    #[command(hide = true)]
+    Probe(probe::ProbeArguments),
 }
 
 /// The result of a command. Ordered by severity, so that the maximum of several results is the worst.
@@ -289,6 +293,7 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Controller(arguments) => controller::run(*arguments),
         // The replay worker has its own exit codes, which Kubernetes evaluates.
         Command::ReplayWorker(arguments) => return replay_worker::run(*arguments),
+        Command::Probe(arguments) => return probe::run(&arguments),
     }
     .exit_code()
 }

@@ -9,6 +9,8 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::sync::Semaphore;
 
+use crate::kubernetes::refusal::describe;
+
 /// The maximum number of concurrent writes. More would not be faster, and a thousand pipelines that become ready
 /// together would all keep their requests in memory.
 pub(crate) const IN_FLIGHT: usize = 16;
@@ -25,7 +27,7 @@ pub(crate) enum WriteError {
     #[error("the resource was deleted")]
     Gone,
     /// The API server refused or failed.
-    #[error("the write to the API server failed: {0}")]
+    #[error("the write to the API server failed: {}", describe(.0))]
     Refused(#[source] Box<kube::Error>),
 }
 

@@ -5,4 +5,5 @@ pub(crate) mod cluster_id;
 pub(crate) mod collector_spec;
 pub(crate) mod connection_secret;
 pub(crate) mod rabbitmq_cluster;
+pub(crate) mod refusal;
 pub(crate) mod replay;

@@ -103,10 +103,16 @@ imagePullSecrets:
 {{/* The admission policies identify replay workers by this name. */}}
 {{- define "redrive.workerAccount" -}}redrive-replay-worker{{- end -}}
 
-{{/* The host for the probes. By default the kubelet uses the pod's address, which bindAddress can exclude. */}}
-{{- define "redrive.probedAt" -}}
-{{- if not (has .Values.bindAddress (list "0.0.0.0" "[::]")) -}}
-host: {{ .Values.bindAddress | trimPrefix "[" | trimSuffix "]" | quote }}
+{{/* A probe, from bindAddress, a path, and a port's name and number. The kubelet uses the pod's address, which bindAddress
+can exclude, and Pod Security forbids another host. */}}
+{{- define "redrive.probe" -}}
+{{- if has (first .) (list "0.0.0.0" "[::]") -}}
+httpGet:
+  path: {{ index . 1 }}
+  port: {{ index . 2 }}
+{{- else -}}
+exec:
+  command: {{ list "/redrive" "probe" (printf "%s:%v" (first .) (index . 3)) (index . 1) | toJson }}
 {{- end -}}
 {{- end -}}
 

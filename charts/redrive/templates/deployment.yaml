@@ -74,31 +74,16 @@ spec:
               protocol: TCP
           # Allows up to 60 seconds for the start before the liveness probe applies.
           startupProbe:
-            httpGet:
-              path: /livez
-              port: health
-              {{- with include "redrive.probedAt" . }}
-              {{- . | nindent 14 }}
-              {{- end }}
+            {{- include "redrive.probe" (list .Values.bindAddress "/livez" "health" .Values.health.port) | nindent 12 }}
             periodSeconds: 1
             failureThreshold: 60
           livenessProbe:
-            httpGet:
-              path: /livez
-              port: health
-              {{- with include "redrive.probedAt" . }}
-              {{- . | nindent 14 }}
-              {{- end }}
+            {{- include "redrive.probe" (list .Values.bindAddress "/livez" "health" .Values.health.port) | nindent 12 }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet:
-              path: /readyz
-              port: health
-              {{- with include "redrive.probedAt" . }}
-              {{- . | nindent 14 }}
-              {{- end }}
+            {{- include "redrive.probe" (list .Values.bindAddress "/readyz" "health" .Values.health.port) | nindent 12 }}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

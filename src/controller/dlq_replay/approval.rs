@@ -5,6 +5,7 @@ use kube::ResourceExt;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::counted;
+use serde_json::json;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
@@ -101,7 +102,8 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
         };
     }
     let needed = replay.message_limit().unwrap_or(i64::MAX).min(plan.max_messages());
-    let missing = |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan)));
+    let missing =
+        |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan, needed)));
     if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
         let messages = counted(needed, words.message);
         return missing(&match replay.spec.edit() {
@@ -176,11 +178,13 @@ fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64, words: B
     }
 }
 
-fn how_to_approve(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+fn how_to_approve(replay: &DlqReplay, plan: &ReplayPlan, messages: i64) -> String {
+    let name = format!("{} -n {}", replay.name_any(), replay.namespace().unwrap_or_default());
+    let hash = &plan.hash;
+    let approval = json!({"approvedBy": "YOUR_NAME", "maxMessages": messages, "planHash": hash});
     format!(
-        "another user has to review the plan and run `redrive approve {} -n {}`, which approves the plan {}",
-        replay.name_any(),
-        replay.namespace().unwrap_or_default(),
-        plan.hash
+        "another user has to review the plan and run `redrive approve {name}`, which approves the plan {hash}. Without \
+         that command: `kubectl patch dlqreplay {name} --type merge -p '{}'`",
+        json!({"spec": {"approval": approval}})
     )
 }

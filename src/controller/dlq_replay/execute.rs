@@ -61,6 +61,11 @@ pub(super) async fn execute(
             save(replay, &update, context, |_| ()).await?;
             return Ok(recheck);
         }
+        ReplayStep::Reverify => {
+            let update =
+                ReplayConditionUpdate::waiting(ReplayReason::AwaitingApproval, "an approval is required");
+            save(replay, &update, context, |status| status.reverified = Some(now())).await?;
+        }
         ReplayStep::Admit(allowance) => {
             let marked = finalizer::mark_as_run(client, replay).await?;
             let admission = Admission { by: allowance.by, max_messages: allowance.max_messages, time: now() };
@@ -77,6 +82,11 @@ pub(super) async fn execute(
         }
         ReplayStep::StopWorker if replays.workers.stop(replay).await? => {}
         ReplayStep::StopWorker => return Ok(WHILE_STOPPING),
+        ReplayStep::ReplaceWorker(update) => {
+            save(replay, &update, context, |_| ()).await?;
+            replays.workers.stop(replay).await?;
+            return Ok(WHILE_STOPPING);
+        }
         ReplayStep::End(update) => conclude(replay, &update, context).await?,
         ReplayStep::CleanUp { record, has_run } => return clean_up(record, has_run, facts, context).await,
         ReplayStep::KeepPlan(record, recheck) => {
@@ -126,14 +136,16 @@ async fn save_plan(
     Ok(())
 }
 
-/// Ensures that a worker runs. A failure is shown in the conditions only if no worker is running.
+/// Ensures that a worker runs. A failure is shown in the conditions only if no worker can run.
 async fn run_worker(
     update: &ReplayConditionUpdate,
     facts: &ReplayFacts<'_>,
     context: &Context,
 ) -> Result<Recheck, ReplayError> {
     let started = ensure_worker(facts, context).await;
-    let failure = started.as_ref().err().filter(|_| !facts.worker.is_running());
+    let prevents_start =
+        |error: &ReplayError| matches!(error, ReplayError::Job(error) if error.prevents_start());
+    let failure = started.as_ref().err().filter(|error| !facts.worker.is_running() || prevents_start(error));
     let paused =
         failure.map(|error| ReplayConditionUpdate::paused(format!("no worker can be started: {error}")));
     save(&facts.replay, paused.as_ref().unwrap_or(update), context, |_| ()).await?;

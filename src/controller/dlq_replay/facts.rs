@@ -7,6 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use super::finished_replays::FinishedReplays;
 use super::line::Turn;
 use super::planning::Planning;
+use super::resolve::Unverifiable;
 use crate::brokers::interface::Capabilities;
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState;
@@ -31,7 +32,7 @@ pub(super) struct ReplayFacts<'a> {
     pub(super) reserved_budget: i64,
     pub(super) planning: Planning,
     /// Why requester and approver can't be verified.
-    pub(super) unverifiable: Option<String>,
+    pub(super) unverifiable: Option<Unverifiable>,
     pub(super) worker: WorkerState,
 }
 

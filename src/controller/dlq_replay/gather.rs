@@ -9,7 +9,7 @@ use super::finished_replays::FinishedReplays;
 use super::{ReplayError, approval, decoded, finalizer, line, refusal, resolve, uid};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
-use crate::resources::DlqReplay;
+use crate::resources::{DlqReplay, Time};
 
 /// Reads the replay again, and the facts that its stage depends on.
 pub(super) async fn gather<'a>(
@@ -53,7 +53,7 @@ async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<
     match current_plan(facts, pipeline) {
         None => facts.finished = FinishedReplays::read(context).await?,
         Some(plan) if approval::state(facts, pipeline, plan).needs_verification() => {
-            facts.unverifiable = resolve::unverifiable(replay, pipeline, context).await?;
+            facts.unverifiable = resolve::unverifiable(replay, Time(facts.now), pipeline, context).await?;
         }
         Some(_) => {}
     }

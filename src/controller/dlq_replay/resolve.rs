@@ -9,6 +9,7 @@ use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::rights::UsedName;
 
 use super::ReplayError;
+use super::approval::approved_since;
 use super::verifiability::{self, Verifiability};
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
@@ -95,12 +96,21 @@ pub(super) async fn stream(context: &Context) -> Result<Option<AuditAddress>, Re
     Ok(Some(AuditAddress { endpoint, location: audit.vhost.clone() }))
 }
 
-/// Why an approval of this replay can't be verified, or `None` if it can.
+/// Why the users of a replay can't be verified.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Unverifiable {
+    pub(super) why: String,
+    /// Whether the admission policies are in force now, although they were not at the replay's creation.
+    pub(super) is_enforced_now: bool,
+}
+
+/// Why an approval of this replay can't be verified, or `None` if it can. `read` is when the replay was read.
 pub(super) async fn unverifiable(
     object: &DlqReplay,
+    read: Time,
     pipeline: &RetryPipeline,
     context: &Context,
-) -> Result<Option<String>, ReplayError> {
+) -> Result<Option<Unverifiable>, ReplayError> {
     let budget =
         pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.resolved().messages_without_approval);
     if context.replays.settings.allow_unverified_approval || (object.is_automatic() && budget.is_none()) {
@@ -108,10 +118,18 @@ pub(super) async fn unverifiable(
     }
     if object.is_automatic() {
         let policy = verifiability::verify_recovery(&context.client).await?;
-        return Ok((!policy.is_verified()).then(|| policy.to_string()));
+        return Ok(
+            (!policy.is_verified()).then(|| Unverifiable { why: policy.to_string(), is_enforced_now: false })
+        );
     }
     let policies = verifiability::verify(&context.client).await?;
-    Ok(why_unverifiable(&policies, object.creation_timestamp().as_ref()))
+    // The users of a replay are immutable, so an approval that the operator has accepted stays valid under new policies.
+    if policies.is_verified() && approved_since(object).is_some() {
+        return Ok(None);
+    }
+    let reverified = object.status.as_ref().and_then(|status| status.reverified.clone());
+    let why = why_unverifiable(&policies, reverified.or(object.creation_timestamp()).as_ref());
+    Ok(why.map(|why| Unverifiable { why, is_enforced_now: policies.was_enforced_at(&read) }))
 }
 
 /// Why requester and approver of a replay that was created at this moment can't be verified.

@@ -23,6 +23,8 @@ pub(super) enum ReplayStep {
     DropPlan,
     /// Sets the conditions and gives up a claim to the turn. Decides again after this time, or on the next change.
     Wait(ReplayConditionUpdate, Option<Duration>),
+    /// Records that the request has no approval, now that the admission policies are in force again.
+    Reverify,
     /// Lets the replay move messages.
     Admit(Allowance),
     /// Sets the annotation by which a copy from a backup is detected.
@@ -36,6 +38,8 @@ pub(super) enum ReplayStep {
     /// Ends the pause of `PauseUntilEdit`.
     Resume,
     StopWorker,
+    /// Sets the conditions, and stops the worker. The next decision starts another one.
+    ReplaceWorker(ReplayConditionUpdate),
     /// Writes the summary.
     End(ReplayConditionUpdate),
     /// Writes the pipeline's record and the hash in the ConfigMap, stops the worker and removes the finalizer.

@@ -25,6 +25,8 @@ use k8s_openapi::jiff::SignedDuration;
 use kube::{Api, Client};
 use serde::Deserialize;
 
+use crate::kubernetes::refusal::describe;
+
 /// The manifests that users apply.
 const MANIFESTS: [&str; 4] = [
     include_str!("../../../admission/replay-identity.yaml"),
@@ -113,7 +115,7 @@ pub enum PolicyFault {
 #[derive(Debug, thiserror::Error)]
 pub enum VerifiabilityError {
     /// A request to the API server failed. A retry may succeed.
-    #[error("can't read the admission policies: {0}")]
+    #[error("can't read the admission policies: {}", describe(.0))]
     Kubernetes(#[source] Box<kube::Error>),
     /// The manifests in this binary can't be read.
     #[error("the admission policies of this version are broken: {0}")]

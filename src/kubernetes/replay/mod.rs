@@ -3,6 +3,7 @@
 mod controls;
 pub(crate) mod files;
 mod follow;
+pub(crate) mod heartbeat;
 pub(crate) mod in_process;
 pub(crate) mod job;
 mod store;
@@ -33,6 +34,10 @@ pub(crate) enum WorkerState {
     KilledTwice(&'static str),
     /// The worker currently can't start, for this reason.
     NotStarted(String),
+    /// The worker can't start, and its Job has other settings than a new one would have.
+    Outdated,
+    /// The worker's pod runs, but it has stopped reporting.
+    Silent,
     /// The Job has exceeded its `activeDeadlineSeconds`.
     Overdue,
     /// The worker has failed permanently, for this reason.

@@ -1,6 +1,8 @@
 //! A `DlqReplay` as the store of its worker: `status.progress`, and controls from its spec and its pipeline.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream};
@@ -8,26 +10,86 @@ use futures::{FutureExt, StreamExt};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
+use tokio::time::Instant;
 
 use super::controls::{directive, has_open_test_request, requests_test};
 use super::follow::follow;
+use super::heartbeat;
+use crate::kubernetes::refusal::describe;
 use crate::replay_worker::store::{Directive, ReplayStore, StoreError};
+use crate::resources::conditions::now;
 use crate::resources::{DlqReplay, ReplayProgress, RetryPipeline};
 
 /// The field manager of a worker.
 const MANAGER: &str = "redrive-worker";
 
-/// The resources as the worker has read them at its start.
+/// The interval between checks whether a heartbeat is due.
+const HEARTBEAT_CHECK: Duration = Duration::from_secs(2);
+
 pub(super) struct KubernetesStore {
-    pub(super) client: Client,
-    pub(super) replay: Arc<DlqReplay>,
-    pub(super) pipeline: Option<Arc<RetryPipeline>>,
+    client: Client,
+    /// The resources as the worker has read them at its start.
+    replay: Arc<DlqReplay>,
+    pipeline: Option<Arc<RetryPipeline>>,
     /// Whether there is a durable audit trail.
-    pub(super) has_stream: bool,
+    has_stream: bool,
+    /// Locked during each write, so that a heartbeat never replaces newer progress.
+    last_write: Mutex<LastWrite>,
+    may_rest: Arc<AtomicBool>,
+}
+
+struct LastWrite {
+    progress: Option<ReplayProgress>,
+    succeeded: Instant,
 }
 
 impl KubernetesStore {
+    pub(super) fn new(
+        client: Client,
+        replay: Arc<DlqReplay>,
+        pipeline: Option<Arc<RetryPipeline>>,
+        has_stream: bool,
+    ) -> Self {
+        let last_write =
+            Mutex::new(LastWrite { progress: replay.progress().cloned(), succeeded: Instant::now() });
+        let may_rest = Arc::new(AtomicBool::new(heartbeat::may_rest(&replay)));
+        Self { client, replay, pipeline, has_stream, last_write, may_rest }
+    }
+
+    /// Repeats the last progress whenever it has not changed for a while, until the future is dropped.
+    pub(super) async fn send_heartbeats<T>(&self) -> T {
+        loop {
+            tokio::time::sleep(HEARTBEAT_CHECK).await;
+            let mut last = self.last_write.lock().await;
+            let is_due = last.succeeded.elapsed() + HEARTBEAT_CHECK >= heartbeat::INTERVAL;
+            if is_due
+                && !self.may_rest.load(Ordering::Relaxed)
+                && let Err(error) = self.write(&mut last).await
+            {
+                tracing::warn!(%error, "the worker can't report");
+            }
+        }
+    }
+
+    async fn write(&self, last: &mut LastWrite) -> Result<(), StoreError> {
+        let Some(progress) = &mut last.progress else { return Ok(()) };
+        progress.heartbeat = progress.outcome.is_none().then(now);
+        let name = self.replay.name_any();
+        let patch = Patch::Apply(json!({
+            "apiVersion": "redrive.dev/v1alpha1",
+            "kind": "DlqReplay",
+            // The UID keeps a recreated replay from getting this run's progress.
+            "metadata": {"name": name, "uid": self.replay.uid()},
+            "status": {"progress": progress},
+        }));
+        let params = PatchParams::apply(MANAGER).force();
+        let saved = self.api::<DlqReplay>().patch_status(&name, &params, &patch).await;
+        saved.map_err(|error| StoreError(describe(&error).into()))?;
+        last.succeeded = Instant::now();
+        Ok(())
+    }
+
     fn api<K: kube::Resource<Scope = kube::core::NamespaceResourceScope, DynamicType = ()>>(&self) -> Api<K> {
         Api::namespaced(self.client.clone(), &self.replay.namespace().unwrap_or_default())
     }
@@ -39,24 +101,14 @@ impl KubernetesStore {
 
 impl ReplayStore for KubernetesStore {
     fn saved_progress(&self) -> ReplayProgress {
-        self.replay.progress().cloned().unwrap_or_default()
+        ReplayProgress { heartbeat: None, ..self.replay.progress().cloned().unwrap_or_default() }
     }
 
     fn save_progress<'a>(&'a self, progress: &'a ReplayProgress) -> BoxFuture<'a, Result<(), StoreError>> {
-        let name = self.replay.name_any();
-        let patch = Patch::Apply(json!({
-            "apiVersion": "redrive.dev/v1alpha1",
-            "kind": "DlqReplay",
-            // The UID keeps a recreated replay from getting this run's progress.
-            "metadata": {"name": name, "uid": self.replay.uid()},
-            "status": {"progress": progress},
-        }));
         let save = async move {
-            let saved = self
-                .api::<DlqReplay>()
-                .patch_status(&name, &PatchParams::apply(MANAGER).force(), &patch)
-                .await;
-            saved.map(drop).map_err(|error| StoreError(error.into()))
+            let mut last = self.last_write.lock().await;
+            last.progress = Some(progress.clone());
+            self.write(&mut last).await
         };
         save.boxed()
     }
@@ -71,20 +123,21 @@ impl ReplayStore for KubernetesStore {
         let uid = pipeline.as_ref().and_then(|pipeline| pipeline.uid());
         tokio::spawn(follow(self.api(), replay.spec.pipeline_ref.name.clone(), uid, seen_pipeline));
         let changes = stream::unfold(
-            (replays, pipelines, Some(replay.clone())),
-            move |(mut replays, mut pipelines, before)| async move {
+            (replays, pipelines, Some(replay.clone()), self.may_rest.clone()),
+            move |(mut replays, mut pipelines, before, may_rest)| async move {
                 tokio::select! {
                     changed = replays.changed() => changed.ok()?,
                     changed = pipelines.changed() => changed.ok()?,
                 }
                 let replay = replays.borrow_and_update().clone();
                 let pipeline = pipelines.borrow_and_update().clone();
+                may_rest.store(replay.as_deref().is_some_and(heartbeat::may_rest), Ordering::Relaxed);
                 let test = before.zip(replay.as_ref()).filter(|(before, after)| requests_test(before, after));
                 let next = [
                     Some(directive(replay.as_deref(), pipeline.as_deref(), has_stream)),
                     test.map(|_| Directive::TestNow),
                 ];
-                Some((stream::iter(next.into_iter().flatten()), (replays, pipelines, replay)))
+                Some((stream::iter(next.into_iter().flatten()), (replays, pipelines, replay, may_rest)))
             },
         );
         let test = has_open_test_request(replay).then_some(Directive::TestNow);

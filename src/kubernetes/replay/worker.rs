@@ -15,6 +15,7 @@ use super::store::KubernetesStore;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::endpoint::BrokerEndpoint;
+use crate::kubernetes::refusal::describe;
 use crate::replay_worker;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, RequestedEnd};
@@ -51,7 +52,7 @@ pub(crate) struct WorkerInput {
 /// Why a worker on Kubernetes failed. Another worker may succeed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum KubernetesWorkerError {
-    #[error("the {0} can't be read: {1}")]
+    #[error("the {} can't be read: {}", .0, describe(.1))]
     Unreadable(&'static str, #[source] Box<kube::Error>),
     #[error("the operator has not checked the latest edit of the pipeline yet")]
     NotChecked,
@@ -76,14 +77,14 @@ pub(crate) async fn work(
     let Some(replay) = input.replay().await? else { return Ok(WorkerEnd::Finished) };
     let pipeline = input.pipeline(&replay).await?;
     let plan = input.plan(&replay, pipeline.as_deref());
-    let store = Arc::new(KubernetesStore {
-        client: input.client,
-        replay,
-        pipeline,
-        has_stream: input.stream.is_some(),
-    });
+    let store = Arc::new(KubernetesStore::new(input.client, replay, pipeline, input.stream.is_some()));
     let end = match (plan, store.first_directive()) {
-        (Ok((plan, trail)), _) => return Ok(replay_worker::work(plan, store, trail, &stop).await?),
+        (Ok((plan, trail)), _) => {
+            return tokio::select! {
+                end = replay_worker::work(plan, store.clone(), trail, &stop) => Ok(end?),
+                never = store.send_heartbeats() => never,
+            };
+        }
         (Err(_), Directive::End(end)) => end,
         (Err(error), _) => RequestedEnd { reason: ReplayReason::Failed, why: error.to_string() },
     };

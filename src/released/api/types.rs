@@ -96,6 +96,7 @@ frozen_struct! {
         progress: Option<ReplayProgress>,
         summary: Option<ReplaySummary>,
     }
+    added { reverified }
 }
 
 frozen_struct! {
@@ -171,7 +172,7 @@ frozen_struct! {
         eta: Option<Duration>,
         last_checkpoint: Option<Time>,
     }
-    added { has_more_to_move, causes }
+    added { has_more_to_move, causes, heartbeat }
 }
 
 frozen_struct! {

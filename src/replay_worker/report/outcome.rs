@@ -50,7 +50,7 @@ pub(in crate::replay_worker) fn outcome_of(
     let noun = ReplayOperation::of(&plan.run).noun();
     let moved = ReplayOperation::of(&plan.run).participle(words);
     match ended {
-        ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.matching > *limit) {
+        ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.movable() > *limit) {
             Some(limit) => outcome(
                 ReplayReason::Completed,
                 &format!("selected {} were {moved} up to the limit of {limit}", words.messages),

@@ -25,6 +25,10 @@ pub(crate) struct DlqReplayStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub accepted: Option<Time>,
+    /// When the operator found the request still unapproved, after the admission policies were installed again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub reverified: Option<Time>,
     /// The plan: what the replay would do. It is made before an approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<ReplayPlan>,
@@ -488,6 +492,11 @@ pub(crate) struct ReplayProgress {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub last_checkpoint: Option<Time>,
+    /// When the worker last reported. It does so at least every 20 seconds, unless the replay is suspended. The operator
+    /// replaces a worker that is silent for a minute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub heartbeat: Option<Time>,
 }
 
 /// The maximum size of `status.progress.auditRecords`, in bytes.

@@ -1,7 +1,6 @@
 {{- with include "redrive.console" . | fromYaml }}
 {{- $context := dict "root" $ "console" . }}
 {{- $config := include "redrive.consoleConfig" $context }}
-{{- $host := include "redrive.probedAt" $ | fromYaml }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -65,14 +64,12 @@ spec:
               containerPort: {{ .port }}
               protocol: TCP
           livenessProbe:
-            httpGet:
-              {{- merge (dict "path" "/healthz" "port" "http") $host | toYaml | nindent 14 }}
+            {{- include "redrive.probe" (list $.Values.bindAddress "/healthz" "http" .port) | nindent 12 }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet:
-              {{- merge (dict "path" "/readyz" "port" "http") $host | toYaml | nindent 14 }}
+            {{- include "redrive.probe" (list $.Values.bindAddress "/readyz" "http" .port) | nindent 12 }}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

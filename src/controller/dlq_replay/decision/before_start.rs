@@ -13,6 +13,7 @@ use super::super::conditions::ReplayConditionUpdate;
 use super::super::facts::ReplayFacts;
 use super::super::line::Turn;
 use super::super::planning::FailedPlan;
+use super::super::resolve::Unverifiable;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
 use crate::replay_worker::plan;
@@ -256,12 +257,17 @@ pub(super) fn end_if_nothing_is_selected(
         return Continue(());
     }
     if plan.matching > 0 {
-        // No user can approve zero messages.
-        let needs_approval = || matches!(approval::state(facts, pipeline, plan), ApprovalState::Missing(_));
+        // Neither an approval nor a budget can allow zero messages.
+        let needs_allowance = || {
+            !matches!(
+                approval::state(facts, pipeline, plan),
+                ApprovalState::Given(Allowance { max_messages: None, .. })
+            )
+        };
         let text =
             format!("none of the selected {} can move: {} why", words.messages, FieldPhrase::PlanShows);
         return end_if(
-            (plan.max_messages() == 0 && needs_approval()).then_some((ReplayReason::PreflightFailed, text)),
+            (plan.max_messages() == 0 && needs_allowance()).then_some((ReplayReason::PreflightFailed, text)),
         );
     }
     if let Some(finding) = replay.finding(FindingCode::ScanLimit) {
@@ -308,9 +314,19 @@ fn describe_empty_selection(replay: &DlqReplay, pipeline: &RetryPipeline, plan: 
 }
 
 fn end_if_unverifiable(facts: &ReplayFacts, pipeline: &RetryPipeline, state: &ApprovalState) -> Decision {
-    let why = facts.unverifiable.as_ref().filter(|_| state.needs_verification());
-    let text = why.map(|why| approval::explain_unverifiable(&facts.replay, pipeline, why));
-    end_if(text.map(|text| (ReplayReason::ApprovalUnverifiable, text)))
+    let replay = &facts.replay;
+    let Some(Unverifiable { why, is_enforced_now }) =
+        facts.unverifiable.as_ref().filter(|_| state.needs_verification())
+    else {
+        return Continue(());
+    };
+    // Its requester was verified before a reinstallation has removed the policies, and no approval has arrived since.
+    if replay.lacks_approval() && replay.spec.approval.is_none() {
+        step_if(*is_enforced_now, ReplayStep::Reverify)?;
+        let text = "no approval can be accepted until the admission policies are in force again: run `redrive check`";
+        return wait(ReplayReason::AwaitingApproval, text);
+    }
+    end((ReplayReason::ApprovalUnverifiable, approval::explain_unverifiable(replay, pipeline, why)))
 }
 
 fn with_finding(text: &str, replay: &DlqReplay, check: FindingCode) -> String {

@@ -8,6 +8,7 @@ use super::super::facts::ReplayFacts;
 use super::super::finalizer;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use crate::kubernetes::replay::WorkerState;
+use crate::kubernetes::replay::heartbeat::{MAX_SILENCE, silence};
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{DlqReplay, ProgressState, ReplayOperation};
 
@@ -20,6 +21,10 @@ const PAUSED_RECHECK: Duration = Duration::from_secs(30);
 /// The time in which the worker of a deleted replay may report its outcome. Then the operator stops the worker and uses
 /// the counts of the last checkpoint.
 const GRACE_PERIOD: Duration = Duration::from_secs(20);
+
+/// The silence after which a cancelled replay ends with the counts of its last report. It leaves time to replace a silent
+/// worker by one that can count.
+const CANCELLATION_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Ends a deleted replay. A running worker notices the deletion itself, and first gets time to settle its messages.
 pub(super) fn end_if_deleted(facts: &ReplayFacts) -> Decision {
@@ -83,6 +88,12 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
     let replay = &facts.replay;
     let ended = |reason, text: &str| ReplayStep::End(ReplayConditionUpdate::ended(reason, text));
     match &facts.worker {
+        _ if replay.spec.cancel && silence(replay, facts.now) > CANCELLATION_TIMEOUT => {
+            let why = "no worker has answered, so the counts are those of the last report";
+            ended(ReplayReason::Cancelled, &format!("{}; {why}", replay.cancellation()))
+        }
+        WorkerState::Silent => ReplayStep::ReplaceWorker(without_report()),
+        WorkerState::Outdated => ReplayStep::ReplaceWorker(ReplayConditionUpdate::starting()),
         WorkerState::Absent | WorkerState::Stopping | WorkerState::Working => {
             ReplayStep::RunWorker(progress(facts))
         }
@@ -118,10 +129,17 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
     }
 }
 
-/// The conditions that follow from the worker's last report.
+fn without_report() -> ReplayConditionUpdate {
+    ReplayConditionUpdate::paused("the worker has stopped reporting: waiting for its replacement")
+}
+
+/// The conditions that follow from the worker's last report, unless that is too old.
 fn progress(facts: &ReplayFacts) -> ReplayConditionUpdate {
     let words = facts.capabilities().words;
     let replay = &facts.replay;
+    if silence(replay, facts.now) > MAX_SILENCE {
+        return without_report();
+    }
     let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
     let message = progress.and_then(|progress| progress.message.as_deref());
     let moving = |reason, text| ReplayConditionUpdate::new(ReplayPhase::Moving, reason, text);

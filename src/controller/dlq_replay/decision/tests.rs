@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::super::line::Turn;
 use super::super::planning::{FailedPlan, PlanFailure};
+use super::super::resolve::Unverifiable;
 use super::*;
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState::{self, *};
@@ -114,6 +115,7 @@ fn assert_step(facts: &Facts, expected: &str) {
         ReplayStep::Plan(update)
         | ReplayStep::Wait(update, _)
         | ReplayStep::RunWorker(update)
+        | ReplayStep::ReplaceWorker(update)
         | ReplayStep::PauseUntilEdit(update)
         | ReplayStep::End(update) => {
             let name = format!("{step:?}");
@@ -280,7 +282,7 @@ fn takeover_asks_for_policies_only_if_the_pipeline_uses_approvals(
     #[case] expected: &str,
 ) {
     let facts = planned(&with_finding("Warning", "MayHaveRun", 1), &pipeline);
-    assert_step(&Facts { unverifiable: Some("no policies".to_owned()), ..facts }, expected);
+    assert_step(&Facts { unverifiable: no_policies(), ..facts }, expected);
 }
 
 #[rstest]
@@ -379,7 +381,7 @@ fn rate_above_the_limit_is_capped_with_a_finding() {
 #[case(with_finding("Warning", "EditNotApplicable", 0))]
 #[case(with_finding("Warning", "MayHaveRun", 60))]
 fn dry_run_is_refused_like_the_run(#[case] replay: Value) {
-    let run = Facts { unverifiable: Some("no policies".to_owned()), ..planned(&replay, &json!({})) };
+    let run = Facts { unverifiable: no_policies(), ..planned(&replay, &json!({})) };
     let mut dry_run = run.clone();
     dry_run.replay.spec.dry_run = true;
     assert_eq!(decide(&dry_run), decide(&run));
@@ -458,7 +460,7 @@ fn approval_counts_only_from_another_account(#[case] subject: &str, #[case] expe
 #[case(json!({"select": {"limit": 1}}), "Admit Budget")]
 fn only_the_budget_admits_a_replay_without_admission_policies(#[case] spec: Value, #[case] expected: &str) {
     let facts = planned(&json!({"spec": spec}), &policy(json!({"requireApproval": true})));
-    assert_step(&Facts { unverifiable: Some("no policies".to_owned()), ..facts }, expected);
+    assert_step(&Facts { unverifiable: no_policies(), ..facts }, expected);
 }
 
 #[rstest]
@@ -553,4 +555,8 @@ fn cleaned_up_replay_is_marked_updated_and_deleted_after_its_ttl(
     let mut facts = ended(result, &replay);
     facts.replay.metadata.finalizers = None;
     assert_step(&facts, expected);
+}
+
+fn no_policies() -> Option<Unverifiable> {
+    Some(Unverifiable { why: "no policies".to_owned(), is_enforced_now: false })
 }

@@ -4,6 +4,7 @@ use k8s_openapi::DeepMerge;
 use k8s_openapi::api::batch::v1::Job;
 use kube::ResourceExt;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 
 use super::super::{INTERRUPTED, MEMORY, files};
 use super::pod_template::{CONTAINER, WorkerPodTemplate};
@@ -16,6 +17,9 @@ pub(crate) const LABEL_NAMESPACE: &str = "redrive.dev/replay-namespace";
 pub(crate) const LABEL_NAME: &str = "redrive.dev/replay-name";
 /// The replay's UID.
 const LABEL_UID: &str = "redrive.dev/replay-uid";
+
+/// The hash of the settings from which a Job was created.
+const ANNOTATION_TEMPLATE: &str = "redrive.dev/template-hash";
 
 /// Where the connections are mounted.
 const MOUNT: &str = "/etc/redrive";
@@ -54,6 +58,17 @@ pub(crate) struct JobTemplate {
     pub(crate) pod: WorkerPodTemplate,
 }
 
+impl JobTemplate {
+    fn hash(&self) -> String {
+        format!("{:.16x}", Sha256::digest(format!("{self:?}")))
+    }
+
+    /// Whether a Job was created from the same settings.
+    pub(super) fn has_created(&self, job: &Job) -> bool {
+        job.annotations().get(ANNOTATION_TEMPLATE) == Some(&self.hash())
+    }
+}
+
 /// The name of a replay's Job and Secret.
 pub(crate) fn name(replay: &DlqReplay) -> String {
     format!("redrive-replay-{}", replay.uid().unwrap_or_default())
@@ -88,7 +103,11 @@ pub(super) fn manifest(
         ]},
         "template": {"spec": pod(template, &arguments(template, replay, stream), &directories, &name)},
     });
-    job(template, json!({"name": name, "labels": labels}), spec)
+    job(
+        template,
+        json!({"name": name, "labels": labels, "annotations": {ANNOTATION_TEMPLATE: template.hash()}}),
+        spec,
+    )
 }
 
 /// A Job with the pod of a worker that only prints its version. Kubernetes deletes it if its creator doesn't.
@@ -248,6 +267,14 @@ mod tests {
         let job = manifest(&template(), &replay(), None).unwrap();
         assert_eq!(job.metadata.name.as_deref(), Some("redrive-replay-dcb4e07b-1e86-4c1f-8d55-9ab2a4a6d3e1"));
         assert_eq!(job.spec.unwrap().active_deadline_seconds, Some(7_200 + 600));
+    }
+
+    #[test]
+    fn job_is_outdated_once_the_pod_template_has_changed() {
+        let job = manifest(&template(), &replay(), None).unwrap();
+        let corrected =
+            JobTemplate { pod: "spec: {imagePullSecrets: [{name: pull}]}".parse().unwrap(), ..template() };
+        assert!(template().has_created(&job) && !corrected.has_created(&job));
     }
 
     #[test]

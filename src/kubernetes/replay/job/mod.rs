@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::batch::v1::Job;
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt};
 use serde_json::json;
@@ -24,10 +25,13 @@ pub use self::pod_template::WorkerPodTemplate;
 use super::{WorkerInput, WorkerState, files};
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::endpoint::BrokerEndpoint;
+use crate::kubernetes::refusal::describe;
 use crate::resources::{DlqReplay, ProgressState};
 
 /// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";
+
+const CREATED: &str = "created";
 
 /// Runs workers as Jobs.
 pub(crate) struct Jobs {
@@ -39,7 +43,7 @@ pub(crate) struct Jobs {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum JobError {
     /// The API server refused or failed.
-    #[error("the worker's {what} can't be {verb}: {source}")]
+    #[error("the worker's {what} can't be {verb}: {}", describe(.source))]
     Refused {
         /// The kind of object, such as `Job`.
         what: &'static str,
@@ -49,6 +53,14 @@ pub(crate) enum JobError {
         #[source]
         source: Box<kube::Error>,
     },
+}
+
+impl JobError {
+    /// Whether an object is missing without which no pod starts.
+    pub(crate) fn prevents_start(&self) -> bool {
+        let Self::Refused { verb, .. } = self;
+        *verb == CREATED
+    }
 }
 
 impl Jobs {
@@ -64,8 +76,9 @@ impl Jobs {
         };
         Ok(match state(&job) {
             WorkerState::Working => match self.start_problem(&job).await {
+                Some(_) if !self.template.has_created(&job) => WorkerState::Outdated,
                 Some(why) => WorkerState::NotStarted(why),
-                None => self.state_after_kills(&name).await,
+                None => self.state_of_pods(replay).await,
             },
             WorkerState::Failed(why) => match self.last_end(&job).await {
                 Some(end) => WorkerState::Failed(format!("{why}: {end}")),
@@ -131,13 +144,24 @@ impl Jobs {
     }
 
     async fn create(&self, replay: &DlqReplay, stream: Option<&AuditAddress>) -> Result<Job, JobError> {
-        let job = manifest(&self.template, replay, stream).map_err(undescribed)?;
-        match call("Job", "created", self.jobs().create(&PostParams::default(), &job)).await {
+        let mut job = manifest(&self.template, replay, stream).map_err(undescribed)?;
+        job.metadata.owner_references = self.service_account().await.map(|owner| vec![owner]);
+        match call("Job", CREATED, self.jobs().create(&PostParams::default(), &job)).await {
             Err(JobError::Refused { source, .. }) if is(&source, 409) => {
                 call("Job", "read", self.jobs().get(&name(replay))).await
             }
             result => result,
         }
+    }
+
+    /// The owner of all Jobs. No worker can work without its account, so an uninstallation deletes the Jobs and their
+    /// Secrets with it. `None` if it can't be read, as with the roles of earlier versions.
+    async fn service_account(&self) -> Option<OwnerReference> {
+        let accounts: Api<ServiceAccount> = Api::namespaced(self.client.clone(), &self.template.namespace);
+        let found = accounts.get(&self.template.service_account).await;
+        let found =
+            found.inspect_err(|error| tracing::debug!(%error, "can't read the workers' service account"));
+        found.ok()?.owner_ref(&())
     }
 
     /// Creates the run's Secret, which is deleted with the Job. Pods wait until it exists.
@@ -150,7 +174,7 @@ impl Jobs {
         // If the fingerprints are lost, the worker starts with an empty file, and reports that.
         let plan = ByteString(input.messages.as_ref().map(|all| all.to_bytes()).unwrap_or_default());
         secret.data = Some(files.chain([(key_of(PLAN_FILE.0, PLAN_FILE.1), plan)]).collect());
-        call("Secret", "written", self.secrets().create(&PostParams::default(), &secret)).await.map(drop)
+        call("Secret", CREATED, self.secrets().create(&PostParams::default(), &secret)).await.map(drop)
     }
 }
 

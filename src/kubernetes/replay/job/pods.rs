@@ -10,7 +10,9 @@ use kube::{Api, ResourceExt};
 use serde_json::json;
 
 use super::pod_template::CONTAINER;
-use super::{JobError, Jobs, WorkerState, call, is};
+use super::{JobError, Jobs, WorkerState, call, is, name};
+use crate::kubernetes::replay::heartbeat::{MAX_SILENCE, silence};
+use crate::resources::DlqReplay;
 
 /// The time within which a pod usually starts.
 const START: Duration = Duration::from_secs(5);
@@ -60,15 +62,18 @@ impl Jobs {
         pod_end(&pod?)
     }
 
-    /// The state of a Job that continues after some of its pods have failed.
-    pub(super) async fn state_after_kills(&self, job: &str) -> WorkerState {
-        let pods = self.pods(job).await.unwrap_or_else(|error| {
+    /// The state of a Job that has not failed, although some of its pods may have.
+    pub(super) async fn state_of_pods(&self, replay: &DlqReplay) -> WorkerState {
+        let pods = self.pods(&name(replay)).await.unwrap_or_else(|error| {
             tracing::debug!(%error, "can't read whether replay workers were killed");
             Vec::new()
         });
         let kills: Vec<&str> = pods.iter().filter_map(kill_reason).collect();
         match kills.split_last() {
             Some((last, earlier)) if earlier.contains(last) => WorkerState::KilledTwice(last),
+            _ if pods.last().is_some_and(|pod| is_silent(replay, pod, Timestamp::now())) => {
+                WorkerState::Silent
+            }
             Some((last, _)) => WorkerState::Restarted(last),
             None => WorkerState::Working,
         }
@@ -148,6 +153,15 @@ fn pod_problem(pod: &Pod) -> Option<String> {
 pub(super) fn termination(pod: &Pod) -> Option<&ContainerStateTerminated> {
     let mut containers = pod.status.as_ref()?.container_statuses.iter().flatten();
     containers.find(|container| container.name == CONTAINER)?.state.as_ref()?.terminated.as_ref()
+}
+
+/// Whether the worker has run for long enough to report, and has not done so.
+fn is_silent(replay: &DlqReplay, pod: &Pod, now: Timestamp) -> bool {
+    let mut containers = pod.status.iter().flat_map(|status| &status.container_statuses).flatten();
+    let worker = containers.find(|container| container.name == CONTAINER);
+    let started = worker.and_then(|worker| worker.state.as_ref()?.running.as_ref()?.started_at.as_ref());
+    let has_run = started.and_then(|started| Duration::try_from(now.duration_since(started.0)).ok());
+    has_run.is_some_and(|has_run| has_run.min(silence(replay, now)) > MAX_SILENCE)
 }
 
 /// Whether the worker has failed, and another container keeps its pod from failing.

@@ -1,8 +1,14 @@
-//! Reads the audit records of a replay, from the audit stream and from its status.
+//! Reads the audit records of a replay, from the audit stream and from its status, and the histories of pipelines.
 
+use kube::ResourceExt;
+use serde::Serialize;
+
+use super::cluster::Connected;
 use super::error::ActionError;
+use super::list;
 use crate::brokers::interface::RecordStream;
 use crate::replay_worker::audit::{AuditRecord, read_stream, stored_records};
+use crate::resources::replay_history::{FinishedReplay, ReplayHistory};
 use crate::resources::{DlqReplay, ReplayProgress};
 
 /// How complete the records of a replay are.
@@ -49,4 +55,33 @@ pub(crate) async fn read_records(
     stored.into_iter().flat_map(|stored| stored_records(&stored.0)).for_each(|record| count(&record));
     let gone = progress.map_or(0, |progress| progress.moved() + progress.uncounted.unwrap_or_default());
     Ok(AuditCoverage { records, missing: usize::try_from(gone).unwrap_or_default().saturating_sub(own) })
+}
+
+/// A finished replay with the names of its history.
+#[derive(Debug, Serialize)]
+pub(crate) struct RecordedReplay {
+    pub(crate) namespace: String,
+    pub(crate) pipeline: String,
+    #[serde(flatten)]
+    pub(crate) replay: FinishedReplay,
+}
+
+impl RecordedReplay {
+    /// The replays of these histories, the oldest first.
+    pub(crate) fn all(histories: Vec<ReplayHistory>) -> Vec<Self> {
+        let mut all = Vec::new();
+        for history in histories {
+            let (namespace, pipeline) = (history.namespace().unwrap_or_default(), history.name_any());
+            let to_recorded =
+                |replay| Self { namespace: namespace.clone(), pipeline: pipeline.clone(), replay };
+            all.extend(history.spec.replays.into_iter().map(to_recorded));
+        }
+        all.sort_by_key(|recorded| recorded.replay.finished.0);
+        all
+    }
+}
+
+/// The finished replays of all pipelines in the current namespace, the oldest first.
+pub(crate) async fn read_histories(cluster: &Connected) -> Result<Vec<RecordedReplay>, ActionError> {
+    Ok(RecordedReplay::all(list::in_namespace(cluster).await?))
 }

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::broker_access::{BrokerAccess, BrokerAccessError};
 use super::cluster::{Cluster, ClusterError};
 use super::{CommandError, CommandOutcome, fail, print, version};
-use crate::actions::audit::{AuditCoverage, needs_stream, read_records};
+use crate::actions::audit::{AuditCoverage, RecordedReplay, needs_stream, read_histories, read_records};
 use crate::actions::cluster::Connected;
 use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
@@ -17,15 +17,20 @@ use crate::brokers::audit_address::AuditAddress;
 use crate::resources::DlqReplay;
 
 const AFTER_HELP: &str = "\
-Prints the records, oldest first, and warns if some are missing. They are in the
-status of the DlqReplay, or in the audit stream if the operator has one.
-docs/reference/audit-records.md lists the fields.
+Prints a record for each message of the replay, oldest first, and warns if some
+are missing. They are in the status of the DlqReplay, or in the audit stream if
+the operator has one. docs/reference/audit-records.md lists the fields.
+
+Without a name, or if a deleted replay has left no such records, it prints one
+summary for each finished replay: its users, justification, selection, counts
+and result. docs/reference/replayhistory.md lists these fields.
 
 Exit codes:
   0  the records were printed
   1  an error, or there are no records
 
 Examples:
+  redrive audit -n shop
   redrive audit orders-after-fix -n shop
   redrive audit orders-after-fix -n shop \\
       --broker http://auditor@rabbit:15672 --audit-vhost redrive";
@@ -33,9 +38,9 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct AuditArguments {
-    /// The replay's name. With an audit stream, this works even if the DlqReplay was deleted.
+    /// The replay's name, even if the DlqReplay was deleted. Default: list the finished replays of the namespace.
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
-    name: String,
+    name: Option<String>,
 
     /// The vhost of the audit stream, the topic on Kafka, or the stream on NATS. Default: the installed operator's.
     /// Without --broker, the command uses that operator's audit Secret.
@@ -80,6 +85,8 @@ const NAME_THE_STREAM: &str = "name the stream with --audit-vhost and --broker";
 pub(super) enum AuditCommandError {
     #[error("there are no records of the replay {0:?}")]
     NoRecords(String),
+    #[error("no finished replay is recorded in the namespace {0:?}")]
+    NoHistory(String),
     #[error("{}", missing_records(*.0))]
     AllRecordsMissing(usize),
     #[error("{0}: {NAME_THE_STREAM}")]
@@ -93,10 +100,11 @@ pub(super) enum AuditCommandError {
 }
 
 pub(super) fn run(arguments: &AuditArguments) -> CommandOutcome {
-    match super::block_on(show(arguments)) {
-        Ok(AuditCoverage { records: 0, missing: 0 }) => {
-            fail(AuditCommandError::NoRecords(arguments.name.clone()))
-        }
+    let Some(name) = &arguments.name else {
+        return super::block_on(show_history(arguments)).map_or_else(fail, |()| CommandOutcome::Nothing);
+    };
+    match super::block_on(show_replay(arguments, name)) {
+        Ok(AuditCoverage { records: 0, missing: 0 }) => fail(AuditCommandError::NoRecords(name.clone())),
         Ok(AuditCoverage { missing: 0, .. }) => CommandOutcome::Nothing,
         Ok(AuditCoverage { records: 0, missing }) => fail(AuditCommandError::AllRecordsMissing(missing)),
         Ok(AuditCoverage { missing, .. }) => {
@@ -154,9 +162,47 @@ pub(super) async fn find_operators_stream(cluster: &Connected) -> Result<AuditAd
     Ok(AuditAddress { endpoint, location: location.clone() })
 }
 
-async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, CommandError> {
+fn print_summaries(replays: &[RecordedReplay], format: RecordFormat) {
+    for replay in replays {
+        let _ = print(&format.encode(replay));
+    }
+}
+
+async fn show_history(arguments: &AuditArguments) -> Result<(), CommandError> {
+    let cluster = arguments.cluster.connect().await?;
+    let replays = read_histories(&cluster).await?;
+    print_summaries(&replays, arguments.output);
+    if replays.is_empty() { Err(AuditCommandError::NoHistory(cluster.namespace).into()) } else { Ok(()) }
+}
+
+/// Prints the records of a replay's messages, or else its summary.
+async fn show_replay(arguments: &AuditArguments, name: &str) -> Result<AuditCoverage, CommandError> {
+    let shown = show_messages(arguments, name).await;
+    if !matches!(
+        shown,
+        Ok(AuditCoverage { records: 0, missing: 0 })
+            | Err(CommandError::Audit(AuditCommandError::NoReplayAndNoStream { .. }))
+    ) {
+        return shown;
+    }
+    let Ok(cluster) = arguments.cluster.connect().await else { return shown };
+    let mut replays = read_histories(&cluster).await.unwrap_or_default();
+    replays.retain(|recorded| recorded.replay.name == name);
+    if replays.is_empty() {
+        return shown;
+    }
+    print_summaries(&replays, arguments.output);
+    if replays.iter().any(|recorded| recorded.replay.removed() > 0) {
+        eprintln!(
+            "warning: this is only the replay's summary. The records of its messages are deleted with a DlqReplay, unless \
+             you read them from an audit stream (docs/guides/audit.md)"
+        );
+    }
+    Ok(AuditCoverage { records: replays.len(), missing: 0 })
+}
+
+async fn show_messages(arguments: &AuditArguments, name: &str) -> Result<AuditCoverage, CommandError> {
     let namespace = arguments.cluster.default_namespace()?.name;
-    let name = &arguments.name;
     let read = async {
         Ok::<_, CommandError>(
             arguments

@@ -4,6 +4,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::CustomResourceExt;
 
 use super::cause_notes::CauseNoteSet;
+use super::replay_history::ReplayHistory;
 use super::{DlqReplay, RetryPipeline};
 
 /// The first line of each generated file.
@@ -12,7 +13,7 @@ const HEADER: &str =
 
 /// The definitions of all kinds.
 pub fn all() -> Vec<CustomResourceDefinition> {
-    required().into_iter().chain([CauseNoteSet::crd()]).collect()
+    required().into_iter().chain([CauseNoteSet::crd(), ReplayHistory::crd()]).collect()
 }
 
 /// The definitions that the operator needs.

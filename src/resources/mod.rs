@@ -20,6 +20,7 @@ mod json_object;
 mod listed_targets;
 mod operation;
 mod pace;
+pub(crate) mod replay_history;
 mod retry_pipeline;
 pub(crate) mod rules;
 mod schema;

@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 use super::layout::{PageLayout, PageRefresh, with_visible_controls};
 use super::parts::{ago, badge, number, operation_badge, phase_badge, seconds};
 use super::{ConsoleState, PageResult};
+use crate::actions::audit::RecordedReplay;
 use crate::console::error::PageError;
 use crate::console::state::Console;
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{
-    DlqReplay, ReplayEdit, ReplayOperation, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time,
-};
+use crate::resources::replay_history::ReplayHistory;
+use crate::resources::{DlqReplay, ReplayOperation, ReplayRecord, RetryPipeline, Time};
 
 /// The maximum number of replays on the page. Downloads include all.
 const MAX_SHOWN: usize = 200;
@@ -54,20 +54,21 @@ struct HistoryRow {
     requested_by: Option<String>,
     approved_by: Option<String>,
     justification: Option<String>,
-    select: Option<Selection>,
-    to: Option<ReplayTo>,
+    select: Option<Value>,
+    to: Option<Value>,
     dry_run: bool,
     /// The result, or the current phase if the replay has not ended.
     result: Option<ReplayReason>,
     moved: i64,
     #[serde(skip)]
     uncounted: Option<i64>,
-    /// Whether the DlqReplay was deleted, so that only the record in its pipeline's status remains.
+    /// Whether the DlqReplay was deleted, so that only its record remains.
     deleted: bool,
     /// `None` in records that an older operator has written.
     operation: Option<ReplayOperation>,
     failed_again: Option<i64>,
-    edit: Option<ReplayEdit>,
+    /// Empty for a deleted replay, whose record has no values of the edit.
+    edit: Option<Value>,
 }
 
 impl HistoryRow {
@@ -83,18 +84,42 @@ impl HistoryRow {
             uncounted: replay.summary().and_then(|summary| summary.uncounted),
             operation: Some(replay.spec.operation()),
             failed_again: progress.and_then(|progress| progress.returned),
-            to: Some(replay.spec.to()),
-            edit: replay.spec.edit().cloned(),
+            to: Some(json!(replay.spec.to())),
+            edit: replay.spec.edit().map(|edit| json!(edit)),
             pipeline: replay.spec.pipeline_ref.name,
             requested_by: replay.spec.requested_by,
             approved_by: replay.spec.approval.map(|approval| approval.approved_by),
             justification: Some(replay.spec.justification),
-            select: replay.spec.select,
+            select: replay.spec.select.map(|select| json!(select)),
             dry_run: replay.spec.dry_run,
             deleted: false,
         }
     }
 
+    fn of_history(RecordedReplay { namespace, pipeline, replay }: RecordedReplay) -> Self {
+        Self {
+            namespace,
+            name: replay.name,
+            pipeline,
+            created: Some(replay.created),
+            finished: Some(replay.finished),
+            requested_by: replay.requested_by,
+            approved_by: replay.approved_by,
+            justification: Some(replay.justification),
+            select: replay.select,
+            to: Some(replay.to),
+            dry_run: false,
+            result: Some(replay.result),
+            moved: replay.moved,
+            uncounted: replay.uncounted,
+            deleted: true,
+            operation: Some(replay.operation),
+            failed_again: replay.failed_again,
+            edit: replay.is_edit.then(|| json!({})),
+        }
+    }
+
+    /// For a replay that has no entry in a history, such as one from before an upgrade.
     fn of_record(pipeline: &RetryPipeline, record: &ReplayRecord) -> Self {
         Self {
             namespace: pipeline.namespace().unwrap_or_default(),
@@ -118,7 +143,12 @@ impl HistoryRow {
 async fn rows(console: &Console) -> Result<Vec<HistoryRow>, PageError> {
     let (pipelines, replays) =
         tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;
-    let mut rows: Vec<_> = replays.into_iter().map(HistoryRow::of_replay).collect();
+    // The CRDs and roles of earlier versions lack histories.
+    let mut deleted = RecordedReplay::all(console.list::<ReplayHistory>().await.unwrap_or_default());
+    let uids: HashSet<_> = replays.iter().filter_map(ResourceExt::uid).collect();
+    deleted.retain(|recorded| !uids.contains(&recorded.replay.uid));
+    let deleted = deleted.into_iter().map(HistoryRow::of_history);
+    let mut rows: Vec<_> = replays.into_iter().map(HistoryRow::of_replay).chain(deleted).collect();
     let key = |row: &HistoryRow| (row.namespace.clone(), row.name.clone());
     let existing: HashSet<_> = rows.iter().map(key).collect();
     for pipeline in &pipelines {
@@ -176,7 +206,7 @@ pub(in crate::console) async fn csv(State(console): ConsoleState) -> PageResult 
     let line = |row: &HistoryRow| {
         let mut row = json!(row);
         // The list can exceed the size of a spreadsheet's cell.
-        if let Some(fingerprints) = row.pointer_mut("/select/fingerprints") {
+        if let Some(fingerprints) = row.pointer_mut("/select/fingerprints").filter(|list| list.is_array()) {
             *fingerprints = json!(fingerprints.as_array().map(Vec::len));
         }
         COLUMNS.map(|column| cell(&row[column])).join(",") + "\r\n"

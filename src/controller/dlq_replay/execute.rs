@@ -12,7 +12,7 @@ use super::facts::ReplayFacts;
 use super::make_plan::{lock_between_rounds, make_plan};
 use super::step::ReplayStep;
 use super::update_status::{conclude, save};
-use super::{ReplayError, decoded, finalizer, finished_replays, history, resolve, uid};
+use super::{ReplayError, audit_history, decoded, finalizer, finished_replays, history, resolve, uid};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::events::EventKind;
@@ -199,7 +199,7 @@ async fn write_records(
     if has_run {
         finished_replays::remember(replay, facts.pipeline.as_ref(), context).await?;
     }
-    Ok(())
+    audit_history::remember(&context.client, replay, facts.pipeline.as_ref()).await
 }
 
 async fn clean_up(

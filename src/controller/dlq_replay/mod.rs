@@ -6,6 +6,7 @@
 //! deleted. So an operator that was killed continues where it stopped, and a run that has ended never starts again.
 
 mod approval;
+mod audit_history;
 mod changes;
 mod conditions;
 mod decision;

@@ -21,9 +21,7 @@ use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan};
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{
-    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, ReplayOperation, RetryMode, RetryPipeline,
-};
+use crate::resources::{AuditLevel, DlqReplay, InvalidRun, ReplayOperation, RetryMode, RetryPipeline};
 
 /// The maximum number of reads while the worker waits for the operator to check an edit of the pipeline.
 const READ_ATTEMPTS: usize = 5;
@@ -155,7 +153,6 @@ impl WorkerInput {
 }
 
 fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &RunSettings) -> AuditSubject {
-    let is_approved = replay.admission().is_some_and(|admission| admission.by == AdmittedBy::Approval);
     AuditSubject {
         run: audited(replay),
         pipeline: audited(pipeline),
@@ -163,12 +160,7 @@ fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &RunSettings
         vhost: pipeline.spec.vhost().to_owned(),
         queue: run.from.clone(),
         requested_by: replay.spec.requested_by.clone(),
-        approved_by: replay
-            .spec
-            .approval
-            .as_ref()
-            .filter(|_| is_approved)
-            .map(|approval| approval.approved_by.clone()),
+        approved_by: replay.approved_by().cloned(),
         justification: replay.spec.justification.clone(),
         operation: ReplayOperation::of(run),
         headers: run.audit_headers.clone(),

@@ -1,0 +1,209 @@
+//! `ReplayHistory`: who has requested and approved the finished replays of one pipeline, and why.
+//!
+//! It is a kind of its own because requesters may delete replays, and often pipelines. Only the operator's role writes it,
+//! and it has no owner. It is not in the category `redrive`, which the roles of earlier versions could then no longer list.
+
+mod recorded_selection;
+#[cfg(test)]
+mod tests;
+
+use kube::{CustomResource, ResourceExt};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::conditions::ReplayReason;
+use super::{AdmittedBy, DlqReplay, ReplayOperation, RetryPipeline, Time, is_false, schema};
+
+/// How many of the last replays are kept, and in addition, how many of those in which users have moved messages.
+const KEPT_REPLAYS: usize = 100;
+/// The maximum size of all records as JSON. The last [`KEPT_REPLAYS`] always fit, and etcd accepts 1.5 MiB.
+const MAX_BYTES: usize = 1 << 20;
+
+/// The maximum sizes of a record's strings as JSON. A justification without control characters is never cut.
+const MAX_JUSTIFICATION_BYTES: usize = 4_096;
+const MAX_MESSAGE_BYTES: usize = 1_024;
+const MAX_USER_BYTES: usize = 320;
+
+/// The finished replays of the pipeline that has the same name.
+#[derive(CustomResource, Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[kube(
+    group = "redrive.dev",
+    version = "v1alpha1",
+    kind = "ReplayHistory",
+    plural = "replayhistories",
+    namespaced,
+    doc = "The finished replays of one pipeline. The operator writes it, and it outlasts the replays and the pipeline."
+)]
+#[schemars(transform = schema::spec)]
+pub(crate) struct ReplayHistorySpec {
+    /// The last 100 replays, the oldest first. Within 1 MiB, also the last 100 in which users have moved messages.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 200), extend("x-kubernetes-list-type" = "atomic"))]
+    pub(crate) replays: Vec<FinishedReplay>,
+}
+
+/// One replay that has ended.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct FinishedReplay {
+    /// The name of the DlqReplay.
+    #[schemars(length(max = 63))]
+    pub(crate) name: String,
+    /// Its UID, which tells replays of the same name apart.
+    #[schemars(length(max = 64))]
+    pub(crate) uid: String,
+    /// When it was created.
+    #[schemars(schema_with = "schema::moment")]
+    pub(crate) created: Time,
+    /// When it ended.
+    #[schemars(schema_with = "schema::moment")]
+    pub(crate) finished: Time,
+    /// Replay, SetAside or Discard.
+    pub(crate) operation: ReplayOperation,
+    /// Whether it edited its messages. The values of the edit are not recorded.
+    #[serde(default, rename = "edit", skip_serializing_if = "is_false")]
+    pub(crate) is_edit: bool,
+    /// Whether the pipeline's recovery rule created it.
+    #[serde(default, rename = "automatic", skip_serializing_if = "is_false")]
+    pub(crate) is_automatic: bool,
+    /// The requester.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = MAX_USER_BYTES))]
+    pub(crate) requested_by: Option<String>,
+    /// The approver, if the operator accepted an approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = MAX_USER_BYTES))]
+    pub(crate) approved_by: Option<String>,
+    /// The user who cancelled or rejected it, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = MAX_USER_BYTES))]
+    pub(crate) cancelled_by: Option<String>,
+    /// The requester's reason.
+    #[schemars(length(max = MAX_JUSTIFICATION_BYTES))]
+    pub(crate) justification: String,
+    /// The queue that it read, as in spec.from.
+    #[schemars(schema_with = "schema::arguments")]
+    pub(crate) from: Value,
+    /// Its target, as in spec.to.
+    #[schemars(schema_with = "schema::arguments")]
+    pub(crate) to: Value,
+    /// Its spec.select. Values that may be personal data are hidden, and long lists are replaced by their length.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::arguments")]
+    pub(crate) select: Option<Value>,
+    /// The reason of its condition Succeeded.
+    #[schemars(with = "String", length(max = 64))]
+    pub(crate) result: ReplayReason,
+    /// What happened, in one sentence.
+    #[schemars(length(max = MAX_MESSAGE_BYTES))]
+    pub(crate) message: String,
+    /// The messages that its plan selected. Absent if it had no plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) selected: Option<i64>,
+    /// The messages that it replayed, set aside, quarantined or deleted.
+    pub(crate) moved: i64,
+    /// Further messages that left the queue while a worker was killed or had lost its connection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) uncounted: Option<i64>,
+    /// The selected messages that stayed in the queue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) stayed: Option<i64>,
+    /// The moved messages that failed again before it ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) failed_again: Option<i64>,
+    /// The audit records that the audit stream has confirmed; absent without a stream.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) audited: Option<i64>,
+}
+
+impl FinishedReplay {
+    /// `None` for a dry run, and for a replay that has not ended.
+    pub(crate) fn of(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Option<Self> {
+        let summary = replay.summary().filter(|_| !replay.spec.dry_run)?;
+        let spec = &replay.spec;
+        let user = |name: &String| fit(name, MAX_USER_BYTES);
+        let policy = pipeline.and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
+        let audit_headers = policy.map(|policy| policy.audit_headers.as_slice()).unwrap_or_default();
+        Some(Self {
+            name: replay.name_any(),
+            uid: replay.uid().unwrap_or_default(),
+            created: replay.creation_timestamp().unwrap_or_else(|| summary.finished.clone()),
+            finished: summary.finished.clone(),
+            operation: spec.operation(),
+            is_edit: spec.edit().is_some(),
+            is_automatic: replay.is_automatic(),
+            requested_by: spec.requested_by.as_ref().map(user),
+            approved_by: replay.approved_by().map(user),
+            cancelled_by: replay.cancelled_by().map(user),
+            justification: fit(&spec.justification, MAX_JUSTIFICATION_BYTES),
+            from: json!(spec.from()),
+            to: json!(spec.to()),
+            select: spec.select.as_ref().map(|select| recorded_selection::of(select, audit_headers)),
+            result: summary.result,
+            // Further lines quote an invalid expression.
+            message: fit(summary.message.lines().next().unwrap_or_default(), MAX_MESSAGE_BYTES),
+            selected: replay.plan().map(|plan| plan.matching),
+            moved: summary.replayed + summary.quarantined.unwrap_or_default(),
+            uncounted: summary.uncounted,
+            stayed: summary.stayed,
+            failed_again: summary.returned,
+            audited: summary.audited,
+        })
+    }
+
+    /// The messages that have left their queue, or may have.
+    pub(crate) fn removed(&self) -> i64 {
+        self.moved + self.uncounted.unwrap_or_default()
+    }
+
+    /// Recovery, and requests that move nothing, must not displace these.
+    fn is_move_by_user(&self) -> bool {
+        !self.is_automatic && self.removed() > 0
+    }
+}
+
+impl DlqReplay {
+    /// The approver, once the replay has started with that approval.
+    pub(crate) fn approved_by(&self) -> Option<&String> {
+        self.admission().filter(|admission| admission.by == AdmittedBy::Approval)?;
+        Some(&self.spec.approval.as_ref()?.approved_by)
+    }
+}
+
+impl ReplayHistorySpec {
+    /// Adds a replay, and drops the oldest ones. Returns false if it has that replay already.
+    pub(crate) fn add(&mut self, replay: FinishedReplay) -> bool {
+        if self.replays.iter().any(|known| known.uid == replay.uid) {
+            return false;
+        }
+        self.replays.push(replay);
+        let (mut newer, mut moves, mut bytes) = (0, 0, 0);
+        self.replays.reverse();
+        self.replays.retain(|replay| {
+            let is_kept = newer < KEPT_REPLAYS || replay.is_move_by_user() && moves < KEPT_REPLAYS;
+            newer += 1;
+            moves += usize::from(replay.is_move_by_user());
+            bytes += if is_kept { stored_size(&json!(replay)) } else { 0 };
+            is_kept && bytes <= MAX_BYTES
+        });
+        self.replays.reverse();
+        true
+    }
+}
+
+/// The size in etcd. The API server escapes three characters more than JSON requires.
+fn stored_size(value: &Value) -> usize {
+    let text = value.to_string();
+    text.len() + 5 * text.matches(['<', '>', '&']).count()
+}
+
+/// The longest start of a text that takes at most this many bytes in etcd.
+fn fit(text: &str, max_bytes: usize) -> String {
+    let mut bytes = 0;
+    let fits = |letter: &char| {
+        bytes += stored_size(&json!(letter)) - 2;
+        bytes <= max_bytes
+    };
+    text.chars().take_while(fits).collect()
+}

@@ -130,8 +130,8 @@ impl StorySearch<'_> {
     }
 }
 
-fn describe_time_limit() -> String {
-    format!("the read was stopped after {} seconds", TIME_LIMIT.as_secs())
+fn describe_time_limit(limit: Duration) -> String {
+    format!("the read was stopped after {} seconds", limit.as_secs())
 }
 
 impl StoryReport {

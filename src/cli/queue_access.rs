@@ -61,7 +61,7 @@ pub(super) struct QueueArguments {
     parking_lot: bool,
 
     /// Use this queue or topic of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
-    /// deadLetter.additionalQueues, or its replayPolicy.originalsQueue. The URL or ARN of an SQS queue needs no --broker. On NATS, write STREAM/CONSUMER.
+    /// deadLetter.additionalQueues, or its queue of originals. The URL or ARN of an SQS queue needs no --broker. On NATS, write STREAM/CONSUMER.
     #[arg(long, alias = "topic", value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 
@@ -134,14 +134,13 @@ impl QueueArguments {
                         .map_or(ReplayFrom::DeadLetter {}, |name| ReplayFrom::Queue(TargetQueue { name })),
                 ),
             };
-            let originals =
-                pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.originals_queue.as_ref());
+            let originals = pipeline.spec.originals_queue();
             let originals = originals.filter(|name| {
                 self.queue.as_ref() == Some(name) && !pipeline.dead_letter_queues().contains(&name.as_str())
             });
             let from = if originals.is_some() { ReplayFrom::DeadLetter {} } else { from };
             let mut queue = match ReadableQueue::of_pipeline(&cluster, &pipeline, &from).await {
-                Ok(queue) => ReadableQueue { name: originals.cloned().unwrap_or(queue.name), ..queue },
+                Ok(queue) => ReadableQueue { name: originals.unwrap_or(queue.name), ..queue },
                 Err(ReadableQueueError::Cluster(error)) => return Err(error.into()),
                 Err(source) => return Err(QueueAccessError::NotInPipeline { flag, source }.into()),
             };

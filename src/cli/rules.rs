@@ -1,7 +1,7 @@
 //! Checks fields that exclude each other, as the CRD's validation rules do. `topology::validate` can't check them,
 //! because its input no longer has these fields.
 
-use crate::resources::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, KEEP_ORIGINALS_NEEDS_QUEUE};
+use crate::resources::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, RETENTION_NEEDS_OWN_QUEUE};
 use crate::resources::{
     ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url,
 };
@@ -18,8 +18,8 @@ pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     found.extend(dead_letter(spec));
     found.extend(external_dlq(spec));
     if let Some(policy) = &spec.replay_policy {
-        if policy.keep_originals && policy.originals_queue.is_none() {
-            found.push(("replayPolicy", KEEP_ORIGINALS_NEEDS_QUEUE));
+        if policy.originals_retention.is_some() && policy.retention_of_originals().is_none() {
+            found.push(("replayPolicy", RETENTION_NEEDS_OWN_QUEUE));
         }
         if policy.allow_edit && policy.originals_queue.is_none() && !spec.has_parking_lot() {
             found.push(("replayPolicy", EDIT_NEEDS_QUEUE));

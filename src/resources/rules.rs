@@ -146,7 +146,7 @@ pub(crate) const BREAKER_NEEDS_RETRIES: &str = "the circuit breaker pauses the r
 pub(crate) const RECOVERY_NEEDS_TARGET: &str =
     "recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery";
 
-const PIPELINE: [(&str, &str); 17] = [
+const PIPELINE: [(&str, &str); 18] = [
     (
         concat!(
             unset!("replayPolicy", "preset"),
@@ -159,9 +159,16 @@ const PIPELINE: [(&str, &str); 17] = [
     (
         concat!(
             unset!("replayPolicy", "keepOriginals"),
-            " || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue)"
+            " || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue) || !has(self.broker.sqs)"
         ),
         KEEP_ORIGINALS_NEEDS_QUEUE,
+    ),
+    (
+        concat!(
+            unset!("replayPolicy", "originalsRetention"),
+            " || has(self.replayPolicy.keepOriginals) && self.replayPolicy.keepOriginals && !has(self.replayPolicy.originalsQueue)"
+        ),
+        RETENTION_NEEDS_OWN_QUEUE,
     ),
     (
         concat!(
@@ -422,7 +429,8 @@ const REPLAY_IMMUTABLE: [&str; 21] = [
 
 pub(crate) const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
 pub(crate) const PRESET_NEEDS_QUEUE: &str = "the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false";
-pub(crate) const KEEP_ORIGINALS_NEEDS_QUEUE: &str = "replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue";
+pub(crate) const KEEP_ORIGINALS_NEEDS_QUEUE: &str = "on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue";
+pub(crate) const RETENTION_NEEDS_OWN_QUEUE: &str = "replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention";
 pub(super) const EMPTY_EDIT: &str = "the edit changes nothing: write setHeaders, removeHeaders or patch";
 pub(super) const HEADER_NAME: &str = "a header's name has 1 to 127 bytes, and no control characters";
 pub(super) const HEADER_TWICE: &str = "a header is set or removed twice: name it once";

@@ -187,6 +187,20 @@ pub fn temporary_queue(facts: &BrokerFacts, name: String, group_size: Option<i64
     holding_queue(facts, name, QueueType::Quorum, group_size)
 }
 
+/// The queue for the originals of replays, whose copies have their own expiration. Its dead-letter exchange does not exist,
+/// so that no policy can return an expired copy to a DLQ.
+#[must_use]
+pub fn originals_queue(pipeline: &Pipeline, facts: &BrokerFacts) -> Queue {
+    let dead_letter = &pipeline.spec.dead_letter;
+    let name = names::originals_queue(&pipeline.spec.source.queue);
+    let mut queue = holding_queue(facts, name, dead_letter.kind, dead_letter.group_size);
+    queue.arguments.insert("x-dead-letter-exchange".into(), queue.name.as_str().into());
+    if queue.kind == QueueType::Quorum {
+        queue.arguments.insert("x-dead-letter-strategy".into(), "at-most-once".into());
+    }
+    queue
+}
+
 /// Computes the desired topology of a pipeline.
 #[must_use]
 pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations) -> Desired {

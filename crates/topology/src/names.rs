@@ -158,6 +158,23 @@ pub fn is_replay_lock(queue: &str) -> bool {
     queue.starts_with(REPLAY_LOCK)
 }
 
+/// Follows the work queue's name in the queue that keeps its originals.
+const ORIGINALS_SUFFIX: &str = ".redrive.originals";
+
+/// The queue that Redrive declares for the originals of a work queue's replays. Its name is its ownership marker.
+pub fn originals_queue(work_queue: &str) -> String {
+    format!("{work_queue}{ORIGINALS_SUFFIX}")
+}
+
+pub fn is_originals_queue(queue: &str) -> bool {
+    queue.ends_with(ORIGINALS_SUFFIX)
+}
+
+/// Whether Redrive has declared a queue for its replays, so that it is no part of any route.
+pub fn is_auxiliary_queue(queue: &str) -> bool {
+    is_replay_lock(queue) || is_originals_queue(queue)
+}
+
 /// A name with `{queue}` for the queue's name, if that occurs in it as a separate word.
 pub fn of_queue(queue: &str, name: &str) -> String {
     let is_word = |at: &usize| {

@@ -48,7 +48,16 @@ impl Removal<'_> {
             .filter(|(name, _)| self.observed.queues.contains_key(*name))
             .filter(|(name, state)| self.deletes(&Destination::Queue((*name).clone()), *state))
             .map(|(name, _)| name.as_str())
+            .chain(self.originals_queue())
             .collect()
+    }
+
+    /// It is in no inventory, because the first replay declares it. A pipeline that has declared nothing, such as one in
+    /// a conflict, does not own it.
+    fn originals_queue(&self) -> Option<&str> {
+        let (name, _) = self.observed.queues.get_key_value(&names::originals_queue(self.source))?;
+        let is_declared = |record: &ObjectRecord| record.state != RecordState::Intended;
+        (self.inventory.values().any(is_declared) && !self.is_taken_over()).then_some(name)
     }
 
     /// The queues that must be proven empty before anything is deleted: those that would be deleted, and recorded
@@ -207,6 +216,9 @@ impl Removal<'_> {
 
     fn delete_queues(&self, plan: &mut Plan) {
         let going: BTreeSet<&str> = self.queues().into_iter().collect();
+        if let Some(name) = self.originals_queue() {
+            plan.push(Stage::RemoveQueue, Step::DeleteQueue(name.to_owned()));
+        }
         for key in self.inventory.keys() {
             let ObjectKey::Queue(name) = key else { continue };
             if going.contains(name.as_str()) {

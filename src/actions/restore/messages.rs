@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive_replay::dead_letter::relocate;
 use redrive_replay::dead_letter::rewrite::header::RESTORED_BY;
+use redrive_replay::dead_letter::{kept, relocate};
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Properties, size};
@@ -163,6 +163,7 @@ impl ExportMessages {
                 continue;
             }
             let logged = self.to_logged(&line);
+            kept::release(&mut line.message.properties);
             if let Some(users) = &self.restored_by {
                 // Readers would ignore the record together with these headers.
                 self.queue.queues.remove_foreign_headers(&mut line.message);

@@ -14,7 +14,8 @@ use crate::actions::list;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{ALL_KEYS, RecordStream};
 use crate::replay_worker::audit::{AuditRecord, stored_records};
-use crate::resources::{AdmittedBy, DlqReplay, ReplayOperation};
+use crate::resources::replay_history::{FinishedReplay, ReplayHistory};
+use crate::resources::{DlqReplay, ReplayOperation};
 
 /// Why a search does not read the audit stream.
 #[derive(Debug, thiserror::Error)]
@@ -38,11 +39,9 @@ impl StorySearch<'_> {
     pub(super) async fn list_replays(&self, collector: &SharedCollector) -> Option<Vec<DlqReplay>> {
         let pipeline = self.queue.pipeline.as_ref()?.name_any();
         let report_gap = |why: &dyn std::fmt::Display| {
-            collector
-                .lock()
-                .report
-                .not_searched
-                .push(format!("the DlqReplays and their audit records ({why})"));
+            let report = &mut collector.lock().report;
+            report.not_searched.push(format!("the DlqReplays and their audit records ({why})"));
+            report.lacks_records = true;
         };
         let Some(cluster) = self.cluster else {
             report_gap(&AuditStreamGap::NoCluster);
@@ -71,17 +70,64 @@ impl StorySearch<'_> {
                 false
             }
         };
+        self.add_deleted_replays(&replays, has_stream, collector).await;
         let queue = self.queue.clone();
         let shared = collector.clone();
         let place = format!("the audit records of {}", counted(replays.len(), "DlqReplay"));
         let gaps = spawn_blocking(move || search_statuses(&replays, &queue, has_stream, &shared)).await;
-        let gaps = gaps.unwrap_or_else(|error| vec![error.to_string()]);
         let mut collector = collector.lock();
-        collector.report.lacks_records = !gaps.is_empty();
-        collector.report.add_searched(place, &gaps);
-        if !has_stream && !needs_stream {
-            collector.report.not_searched.push("the audit records of any deleted DlqReplay".to_owned());
+        let gap = gaps.unwrap_or_else(|error| Err(error.to_string())).unwrap_or_else(|why| {
+            collector.report.lacks_records = true;
+            Some(why)
+        });
+        collector.report.add_searched(place, gap.as_slice());
+    }
+
+    /// Adds the replays that only the pipeline's history has. On a broker with a ledger, that has their moves.
+    async fn add_deleted_replays(
+        &self,
+        existing: &[DlqReplay],
+        has_stream: bool,
+        collector: &SharedCollector,
+    ) {
+        let Some((cluster, pipeline)) = self.cluster.zip(self.queue.pipeline.as_ref()) else { return };
+        let history = cluster.api::<ReplayHistory>().get_opt(&pipeline.name_any()).await;
+        let mut collector = collector.lock();
+        let Ok(history) = history else {
+            let gap = (!has_stream).then(|| "the audit records of any deleted DlqReplay".to_owned());
+            return collector.report.not_searched.extend(gap);
+        };
+        let namespace = pipeline.namespace().unwrap_or_default();
+        let is_deleted = |recorded: &FinishedReplay| {
+            existing.iter().all(|one| one.metadata.uid.as_ref() != Some(&recorded.uid))
+        };
+        let mut missing = 0;
+        for recorded in history.into_iter().flat_map(|history| history.spec.replays).filter(is_deleted) {
+            let name = format!("{namespace}/{}", recorded.name);
+            if !self.broker.capabilities().has_ledger {
+                let records = recorded.audited.filter(|_| has_stream).unwrap_or_default();
+                missing += collector.check_records(
+                    name.clone(),
+                    Some(recorded.finished.0),
+                    recorded.removed(),
+                    records,
+                );
+            }
+            let actor = StoryActor {
+                replay: Some(name),
+                requested_by: recorded.requested_by,
+                approved_by: recorded.approved_by,
+                justification: Some(recorded.justification),
+            };
+            collector.evidence.add_replay(
+                recorded.created.0,
+                to_kind(recorded.operation, recorded.is_edit),
+                actor,
+            );
         }
+        let gap =
+            (missing > 0).then(|| format!("{} of deleted DlqReplays", counted(missing, "audit record")));
+        collector.report.not_searched.extend(gap);
     }
 
     /// Returns whether the stream was read to its end.
@@ -102,55 +148,63 @@ impl StorySearch<'_> {
         match &read {
             Some(Ok(Ok(()))) => report.add_searched(place, &[]),
             Some(Ok(Err(error))) => report.not_searched.push(format!("{place} ({error})")),
-            Some(Err(_)) | None => report.add_searched(place, &[describe_time_limit()]),
+            Some(Err(_)) | None => report.add_searched(place, &[describe_time_limit(TIME_LIMIT)]),
         }
         matches!(read, Some(Ok(Ok(()))))
     }
 }
 
-/// Returns why the search is incomplete.
+/// Returns how many records are missing, if any. Fails if the time is up.
 fn search_statuses(
     replays: &[DlqReplay],
     queue: &ReadableQueue,
     has_stream: bool,
     collector: &SharedCollector,
-) -> Vec<String> {
+) -> Result<Option<String>, String> {
     let deadline = Instant::now() + TIME_LIMIT;
     let mut missing = 0;
     for replay in replays {
         if let Some(created) = replay.creation_timestamp() {
-            collector.lock().evidence.add_replay(created.0, to_kind(replay), to_actor(replay));
+            collector.lock().evidence.add_replay(
+                created.0,
+                to_kind(replay.spec.operation(), replay.spec.edit().is_some()),
+                to_actor(replay),
+            );
         }
         let Some(progress) = replay.progress() else { continue };
         let mut found = if has_stream { progress.audited.unwrap_or_default() } else { 0 };
         for record in progress.audit_records.iter().flat_map(|stored| stored_records(&stored.0)) {
             if Instant::now() >= deadline {
-                return vec![describe_time_limit()];
+                return Err(describe_time_limit(TIME_LIMIT));
             }
             collector.lock().add_record(queue, &record);
             found += 1;
         }
-        missing += (progress.moved() + progress.uncounted.unwrap_or_default() - found).max(0);
+        let moved = progress.moved() + progress.uncounted.unwrap_or_default();
+        let ended = replay.summary().map(|summary| summary.finished.0);
+        missing += collector.lock().check_records(to_name(replay), ended, moved, found);
     }
-    Vec::from_iter((missing > 0).then(|| format!("their statuses lack {}", counted(missing, "record"))))
+    Ok((missing > 0).then(|| format!("their statuses lack {}", counted(missing, "record"))))
 }
 
-fn to_kind(replay: &DlqReplay) -> StoryEventKind {
-    match replay.spec.operation() {
-        ReplayOperation::Replay if replay.spec.edit().is_some() => StoryEventKind::Edited,
+fn to_kind(operation: ReplayOperation, is_edit: bool) -> StoryEventKind {
+    match operation {
+        ReplayOperation::Replay if is_edit => StoryEventKind::Edited,
         ReplayOperation::Replay => StoryEventKind::Replayed,
         ReplayOperation::SetAside => StoryEventKind::SetAside,
         ReplayOperation::Discard => StoryEventKind::Discarded,
     }
 }
 
+fn to_name(replay: &DlqReplay) -> String {
+    format!("{}/{}", replay.namespace().unwrap_or_default(), replay.name_any())
+}
+
 fn to_actor(replay: &DlqReplay) -> StoryActor {
-    let is_approved = replay.admission().is_some_and(|admission| admission.by == AdmittedBy::Approval);
-    let approval = replay.spec.approval.as_ref().filter(|_| is_approved);
     StoryActor {
-        replay: Some(format!("{}/{}", replay.namespace().unwrap_or_default(), replay.name_any())),
+        replay: Some(to_name(replay)),
         requested_by: replay.spec.requested_by.clone(),
-        approved_by: approval.map(|approval| approval.approved_by.clone()),
+        approved_by: replay.approved_by().cloned(),
         justification: Some(replay.spec.justification.clone()),
     }
 }

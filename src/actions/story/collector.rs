@@ -2,7 +2,10 @@
 
 use std::collections::HashMap;
 
+use jiff::Timestamp;
 use redrive_replay::cause::{Cause, CauseVariant};
+use redrive_replay::dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_replay::dead_letter::rewrite::replays;
 use redrive_replay::inspection::export::ExportedMessage;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::{SearchGaps, SearchableText, TextSearch};
@@ -24,6 +27,8 @@ use crate::replay_worker::audit::{AuditRecord, AuditedResult};
 const MAX_EXPORT_BYTES: usize = 2 << 20;
 /// The copies that match, and as many that are linked to them.
 const MAX_EXPORTS: usize = 2 * MAX_MATCHES;
+/// The replays whose originals are counted.
+const MAX_COUNTED_REPLAYS: usize = 20_000;
 
 pub(super) struct StoryCollector {
     query: StoryQuery,
@@ -34,6 +39,10 @@ pub(super) struct StoryCollector {
     export_places: HashMap<Fingerprint, CopyPlace>,
     /// Whether a search for the key has met audit records from before the pipeline listed it.
     has_keyless_records: bool,
+    /// The number of originals that were read, by their replay as `namespace/name`.
+    kept_originals: HashMap<String, i64>,
+    /// The replays with a move that has neither a record nor a kept original, each with its end.
+    pub(super) unrecorded: Vec<(String, Option<Timestamp>)>,
 }
 
 /// Adds a message without its foreign headers, unless it belongs to another pipeline.
@@ -69,6 +78,8 @@ impl StoryCollector {
             export_bytes: 0,
             export_places: HashMap::new(),
             has_keyless_records: false,
+            kept_originals: HashMap::new(),
+            unrecorded: Vec::new(),
         }
     }
 
@@ -84,10 +95,38 @@ impl StoryCollector {
             return;
         }
         let is_match = self.matches_message(queue, &message, place);
-        add_copy(&mut self.evidence, queue, &message, fingerprint, place, is_match);
+        // The unedited original of a first move has the content of all later copies, so it matches if they do.
+        let is_first_original = matches!(place, CopyPlace::Originals(_))
+            && replays(&message) == 0
+            && KeptFor::read(&message.properties).is_some_and(|kept| kept.operation != KeptOperation::Edit);
+        if is_match || !is_first_original {
+            add_copy(&mut self.evidence, queue, &message, fingerprint, place, is_match);
+        }
         if is_match && !matches!(place, CopyPlace::Queue(_)) && self.report.exports.len() < MAX_EXPORTS {
             self.add_export(queue, message, fingerprint, place);
         }
+    }
+
+    pub(super) fn count_original(&mut self, replay: &str) {
+        if let Some(count) = self.kept_originals.get_mut(replay) {
+            *count += 1;
+        } else if self.kept_originals.len() < MAX_COUNTED_REPLAYS {
+            self.kept_originals.insert(replay.to_owned(), 1);
+        }
+    }
+
+    /// Returns how many moves of a replay have left no evidence.
+    pub(super) fn check_records(
+        &mut self,
+        replay: String,
+        ended: Option<Timestamp>,
+        moved: i64,
+        records: i64,
+    ) -> i64 {
+        let missing =
+            (moved - records.max(self.kept_originals.get(&replay).copied().unwrap_or_default())).max(0);
+        self.unrecorded.extend((missing > 0).then_some((replay, ended)));
+        missing
     }
 
     fn matches_message(&mut self, queue: &ReadableQueue, message: &Message, place: &CopyPlace) -> bool {
@@ -202,7 +241,11 @@ impl StoryCollector {
             ));
         }
         report.stories = evidence.into_stories(searched_queue);
-        report.stories.iter_mut().for_each(|story| story.is_incomplete = report.lacks_records);
+        for story in &mut report.stories {
+            story.is_incomplete = report.lacks_records
+                || self.unrecorded.iter().any(|(replay, ended)| story.may_continue_in(replay, *ended));
+        }
+        report.lacks_records |= !self.unrecorded.is_empty();
         let sources = report.stories.iter().filter_map(|story| story.undo.as_ref());
         let needed = sources.filter_map(|source| report.exports.remove_entry(&source.fingerprint));
         report.exports = HashMap::from_iter(needed);

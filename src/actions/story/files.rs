@@ -102,7 +102,7 @@ impl FileSearch {
         let mut found = Vec::new();
         for path in paths.iter().filter(|path| path.ends_with(AUDIT_SUFFIX)) {
             if Instant::now() >= deadline {
-                self.add_gap(describe_time_limit());
+                self.add_gap(describe_time_limit(TIME_LIMIT));
                 break;
             }
             match read_first_record(path) {
@@ -131,7 +131,7 @@ impl FileSearch {
             let mut gap = None;
             while let Some(line) = file.next_line()? {
                 if Instant::now() >= deadline {
-                    return Ok(Some(describe_time_limit()));
+                    return Ok(Some(describe_time_limit(TIME_LIMIT)));
                 }
                 if !add(self, &line) {
                     gap.get_or_insert_with(|| format!("{path}: line {} is damaged", file.line));

@@ -9,6 +9,7 @@ use redrive_replay::inspection::story::{CopyHistory, CopyPlace};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_topology::names::is_originals_queue;
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT};
@@ -19,6 +20,10 @@ use crate::resources::DlqReplay;
 const CONNECTION_NAME: &str = "redrive search";
 /// A search does not wait for a replay of another queue.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The originals of a week exceed a DLQ, and the newest are read last. Their limits of messages and time are this many times
+/// higher.
+const ORIGINALS_FACTOR: u32 = 10;
 
 enum QueueContent {
     Settled,
@@ -48,10 +53,11 @@ impl MessageVisitor for CopyVisitor {
             QueueContent::DeadLetters => CopyPlace::Queue(name),
             QueueContent::Originals { namespace } => {
                 let history = CopyHistory::read(&message);
-                let writer = history.set_aside_by().and_then(|replay| replay.split_once('/'));
-                if writer.is_none_or(|(of_writer, _)| of_writer != namespace) {
-                    return;
-                }
+                let is_own = |replay: &&str| {
+                    replay.split_once('/').is_some_and(|(of_writer, _)| of_writer == namespace)
+                };
+                let Some(replay) = history.set_aside_by().filter(is_own) else { return };
+                self.collector.lock().count_original(replay);
                 CopyPlace::Originals(name)
             }
         };
@@ -101,12 +107,17 @@ impl StorySearch<'_> {
     ) {
         let Some(pipeline) = &self.queue.pipeline else { return };
         let listed = pipeline.dead_letter_queues();
-        let originals =
-            pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.originals_queue.as_deref());
-        let originals = originals.filter(|name| !listed.contains(name));
+        let mut originals = pipeline.spec.originals_queue().filter(|name| !listed.contains(&name.as_str()));
+        // Redrive's own queue exists from the first replay on.
+        if let Some(name) = originals.as_ref().filter(|name| is_originals_queue(name))
+            && matches!(self.broker.has_queue(&self.queue.vhost, name).await, Ok(false))
+        {
+            originals = None;
+        }
         let namespace = pipeline.namespace().unwrap_or_default();
         let queues = listed.into_iter().map(|name| (name, QueueContent::DeadLetters));
-        let queues = queues.chain(originals.map(|name| (name, QueueContent::Originals { namespace })));
+        let queues =
+            queues.chain(originals.as_deref().map(|name| (name, QueueContent::Originals { namespace })));
         // A read without the lock would hide messages from a replay.
         let may_be_replayed = replays.is_none_or(|all| all.iter().any(|replay| replay.summary().is_none()));
         let lock_policy = if may_be_replayed { LockPolicy::Required } else { self.queue.lock_policy };
@@ -143,11 +154,13 @@ impl StorySearch<'_> {
     /// Returns why the read is incomplete.
     async fn scan(&self, open: &dyn DeadLetterQueue, visitor: CopyVisitor) -> Result<Vec<String>, ScanError> {
         let stop = self.stop.child_token();
-        let mut scan = pin!(open.scan(self.scan_limit, &stop, visitor));
-        let Ok(scanned) = timeout(TIME_LIMIT, &mut scan).await else {
+        let factor =
+            if matches!(visitor.content, QueueContent::Originals { .. }) { ORIGINALS_FACTOR } else { 1 };
+        let mut scan = pin!(open.scan(self.scan_limit.saturating_mul(factor.into()), &stop, visitor));
+        let Ok(scanned) = timeout(TIME_LIMIT * factor, &mut scan).await else {
             stop.cancel();
             drop(scan.await);
-            return Ok(vec![super::describe_time_limit()]);
+            return Ok(vec![super::describe_time_limit(TIME_LIMIT * factor)]);
         };
         let scanned = scanned?;
         let words = self.broker.capabilities().words;

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use futures::future::BoxFuture;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
-use redrive_topology::names::is_replay_lock;
+use redrive_topology::names::is_auxiliary_queue;
 
 use super::queue_writer::ConfirmedWriter;
 use super::replay::scanner::Scanner;
@@ -73,7 +73,7 @@ impl Broker for RabbitMq {
     fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>> {
         Box::pin(async move {
             let mut queues = self.management()?.list_queues().await?;
-            queues.retain(|queue| !is_replay_lock(&queue.name));
+            queues.retain(|queue| !is_auxiliary_queue(&queue.name));
             Ok(queues)
         })
     }

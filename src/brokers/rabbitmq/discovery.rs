@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures::{StreamExt, stream};
 use redrive_replay::inspection::fill_level::QueueUsage;
 use redrive_topology::effective::PolicyIndex;
-use redrive_topology::names::is_replay_lock;
+use redrive_topology::names::is_auxiliary_queue;
 use redrive_topology::observed::Observed;
 use redrive_topology::queue_settings::QueueSettings;
 use redrive_topology::routes::QueueClients;
@@ -24,7 +24,7 @@ impl Management {
         let clients = self.queue_clients(vhost, &observed).await;
         let policies = PolicyIndex::of(&observed);
         let roles = VhostRoles::new(&observed, &policies, &clients);
-        let queues = observed.queues.iter().filter(|(name, _)| !is_replay_lock(name));
+        let queues = observed.queues.iter().filter(|(name, _)| !is_auxiliary_queue(name));
         let mut dropping = DroppingRoutes::new(&observed, &policies);
         let discovered = queues.map(|(name, queue)| {
             let mut routes = roles.of(name);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrive_topology::names::is_replay_lock;
+use redrive_topology::names::is_auxiliary_queue;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -19,7 +19,7 @@ impl Management {
         let mut counts = BTreeMap::new();
         let add = |row: QueueRow| {
             let depth = row.totals().messages.and_then(|depth| u64::try_from(depth).ok());
-            counts.extend(row.name.filter(|name| !is_replay_lock(name)).zip(depth));
+            counts.extend(row.name.filter(|name| !is_auxiliary_queue(name)).zip(depth));
         };
         let listed = self.list("queues", COLUMNS, vhost, add).await;
         self.explained(vhost, listed).await?;

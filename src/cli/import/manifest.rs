@@ -39,13 +39,14 @@ pub(super) enum ManifestWriteError {
 
 /// The preset is only offered, because applying an import must neither reveal bodies nor add a queue unasked.
 const PRESET_COMMENT: &str =
-    "  # To allow search, export, edit and discard, uncomment the next line. It adds a parking lot.
-  # replayPolicy: {preset: OnCall}
+    "  # To allow search, export, edit and discard, uncomment the next line. It adds a parking lot,
+  # and keeps a copy of each replayed or discarded message for 7 days.
+  # replayPolicy: {preset: OnCall, keepOriginals: true}
   # To search for orderId=4711, name the field that identifies your messages:
   # messageKey: {body: /orderId}
 ";
 const PRESET_COMMENT_FOR_JSON: &str =
-    "# To allow search, export, edit and discard, add to spec: \"replayPolicy\": {\"preset\": \"OnCall\"}
+    "# To allow search, export, edit and discard, add to spec: \"replayPolicy\": {\"preset\": \"OnCall\", \"keepOriginals\": true}
 # To search for orderId=4711, name the field: \"messageKey\": {\"body\": \"/orderId\"}\n";
 
 #[derive(Debug)]

@@ -9,7 +9,7 @@ use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use super::planning::PlanFailure;
-use super::{decoded, line, recovery_inputs, resolve};
+use super::{decoded, line, originals, recovery_inputs, resolve};
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
@@ -61,6 +61,7 @@ pub(super) async fn make_plan(
     }
     let broker = resolve::broker(pipeline, context, failed_before).await;
     let broker = broker.map_err(|error| failure(error.to_string(), true))?;
+    originals::declare_queue(&run, pipeline, context).await?;
     let mut may_repeat = true;
     let read = async {
         let queue = match locked {
@@ -95,6 +96,7 @@ pub(super) async fn make_plan(
     if !run.withheld.is_empty() {
         plan.shown.findings.push(withheld_finding(plan.messages.is_some(), words));
     }
+    plan.shown.findings.extend(plan::check_discard(&run, broker.capabilities()));
     plan.shown.findings.extend(replay.capped_rate_finding(pipeline));
     plan.shown.findings.extend(check_headers(pipeline));
     plan.shown.findings.extend(check_key(pipeline));

@@ -18,6 +18,7 @@ mod gather;
 mod history;
 mod line;
 mod make_plan;
+mod originals;
 mod planning;
 pub(super) mod recovery_inputs;
 pub(super) mod refusal;

@@ -45,7 +45,7 @@ use redrive_topology::desired::Desired;
 use redrive_topology::ownership::Inventory;
 use redrive_topology::unlisted_bindings::UnlistedRoutes;
 pub(crate) use report::{DriftNumbers, Reported};
-pub(crate) use resolve::{ResolveError, check_also, replay_endpoint};
+pub(crate) use resolve::{ResolveError, check_also, fresh_endpoint, replay_endpoint};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
 pub(crate) use unlisted_bindings::UnlistedBindings;

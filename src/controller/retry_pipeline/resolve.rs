@@ -136,9 +136,9 @@ impl ResolvedBroker {
     ) -> Result<(), ResolveError> {
         let everything = context.settings.cluster_wide_rights;
         let Some(cluster) = &self.cluster else { return Ok(()) };
-        let originals = object.spec.replay_policy.as_ref().and_then(|policy| policy.originals_queue.as_ref());
+        let originals = object.spec.originals_queue();
         let mut names = uses(pipeline);
-        names.extend(originals.map(|queue| UsedName::queue("replayPolicy.originalsQueue", queue)));
+        names.extend(originals.map(|queue| UsedName::queue("replayPolicy.originalsQueue", &queue)));
         check_uses(cluster, object, &names, everything)
     }
 }

@@ -250,6 +250,7 @@ frozen_struct! {
         audit: Option<AuditLevel>,
         secret_ref: Option<SecretRef>,
     }
+    added { originals_retention }
 }
 
 frozen_struct! {

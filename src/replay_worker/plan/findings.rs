@@ -1,13 +1,16 @@
 //! The findings that the hash of a plan leaves out, and that no broker words itself.
 
+use redrive_replay::capabilities::Capabilities;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::settings::KeptReason;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::settings::{KeptReason, ReplayTarget, millis};
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
+use redrive_topology::names;
 
 use crate::resources::conditions::cut;
 use crate::resources::{Finding, MAX_FINDING, ReplayPlan, Severity};
@@ -91,12 +94,37 @@ pub(in crate::replay_worker) fn check_originals(
             FindingCode::Edit,
             format!("the {} are edited, and {queue:?} keeps their originals", words.messages),
         ),
-        None => finding(Severity::Info, FindingCode::OriginalsKept, describe_kept_originals(queue, words)),
+        None => {
+            finding(Severity::Info, FindingCode::OriginalsKept, describe_kept_originals(run, queue, words))
+        }
     })
 }
 
-fn describe_kept_originals(queue: &str, words: BrokerWords) -> String {
-    cut(&format!("{queue:?} keeps the originals of the {}", words.messages), MAX_FINDING)
+fn describe_kept_originals(run: &RunSettings, queue: &str, words: BrokerWords) -> String {
+    let retention = run.edit.as_ref().and_then(|edit| edit.retention);
+    let retention = retention.map(|time| format!(" for {}", names::duration(millis(time).cast_signed())));
+    cut(
+        &format!("{queue:?} keeps the originals of the {}{}", words.messages, retention.unwrap_or_default()),
+        MAX_FINDING,
+    )
+}
+
+/// An archive keeps the messages of a discard without a cluster, and a ledger only hides them.
+pub(crate) fn check_discard(run: &RunSettings, broker: Capabilities) -> Option<Finding> {
+    let remedy = match broker.kind {
+        BrokerKind::RabbitMq => "set replayPolicy.keepOriginals, or export them first",
+        BrokerKind::Sqs => "set replayPolicy.keepOriginals and originalsQueue, or export them first",
+        BrokerKind::Nats => "export them first",
+        BrokerKind::Kafka => return None,
+    };
+    (run.target == ReplayTarget::Discard && run.originals_queue().is_none()).then(|| Finding {
+        severity: Severity::Warning,
+        check: FindingCode::NoCopyKept.to_string(),
+        message: format!(
+            "the {} are deleted permanently, and no copy is kept from which to undo that: to keep one, {remedy}",
+            broker.words.messages
+        ),
+    })
 }
 
 /// Why the run must end: its plan names a queue for the originals that the pipeline no longer uses.
@@ -108,9 +136,15 @@ pub(in crate::replay_worker) fn check_planned_originals(
     let planned = shown.finding(FindingCode::OriginalsKept)?;
     // Released versions have stored the common words on every broker.
     let is_planned_queue = run.originals_queue().is_some_and(|queue| {
-        [words, BrokerWords::COMMON].iter().any(|words| describe_kept_originals(queue, *words) == planned)
+        [words, BrokerWords::COMMON]
+            .iter()
+            .any(|words| describe_kept_originals(run, queue, *words) == planned)
     });
-    let changed = if run.originals_queue().is_some() { "originalsQueue" } else { "keepOriginals" };
+    let changed = match run.originals_queue() {
+        Some(queue) if planned.contains(&format!("{queue:?}")) => "originalsRetention",
+        Some(_) => "originalsQueue",
+        None => "keepOriginals",
+    };
     (!is_planned_queue).then(|| {
         format!(
             "the plan reports that {planned}, but replayPolicy.{changed} has changed since: make a new replay"

@@ -28,6 +28,7 @@ use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use self::failing_causes::check_failing_causes;
+pub(crate) use self::findings::check_discard;
 use self::findings::{
     add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_originals,
     routing_key_finding,
@@ -165,7 +166,7 @@ pub(crate) async fn complete_plan(
         settings_hash: Some(settings_hash(run)),
         framework_hash: run.frameworks.custom_hash(),
         operation: Some(ReplayOperation::of(run)),
-        is_edit: run.edit.is_some(),
+        is_edit: run.edits_messages(),
         made: Time(made),
         end_offsets: queue.end_offsets().map(Into::into),
         ..PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts).into()

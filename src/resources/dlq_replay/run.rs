@@ -139,7 +139,7 @@ impl DlqReplaySpec {
     ) -> Result<RunSettings, Vec<Problem>> {
         let places = ReplayPlaces::of_pipeline(self, pipeline, listed, policy);
         let mut settings = self.to_settings(name, places, policy, SettingNames::Fields)?;
-        originals::choose_originals_queue(&mut settings, pipeline, policy)
+        originals::choose_originals_queue(&mut settings, self, pipeline, policy)
             .map_err(|problem| vec![problem])?;
         Ok(settings)
     }

@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::super::schema;
 use super::{RetryPipelineSpec, TargetKind};
+use crate::resources::rules::KEEP_ORIGINALS_NEEDS_QUEUE;
 
 /// The fields that apply, by their parent. A field that is no parent here applies with all its members.
 const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
@@ -105,6 +106,9 @@ impl ExternalRules {
             }
             if policy.allow_edit && policy.originals_queue.is_none() {
                 problems.push(problem("replayPolicy", &self.needs_originals()));
+            }
+            if self.broker.kind == BrokerKind::Sqs && policy.retention_of_originals().is_some() {
+                problems.push(problem("replayPolicy", KEEP_ORIGINALS_NEEDS_QUEUE));
             }
         }
         problems

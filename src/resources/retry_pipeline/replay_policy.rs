@@ -1,16 +1,20 @@
 //! Limits for every replay of a pipeline.
 
+use redrive_topology::names;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::super::{is_false, schema};
-use super::{EffectiveReplayPolicy, ReplayPreset, SecretRef};
+use super::super::{Duration, is_false, schema};
+use super::{EffectiveReplayPolicy, ReplayPreset, RetryPipelineSpec, SecretRef};
 
 /// The default of `messagesWithoutApproval` with `requireApproval`, per 24 hours.
 const DEFAULT_BUDGET: i64 = 50;
 
 /// The default of `maxRate`, in messages per second.
 const DEFAULT_MAX_RATE: i32 = 100;
+
+/// The default of `originalsRetention`.
+const DEFAULT_RETENTION: Duration = Duration::from_millis(7 * 24 * 3_600_000);
 
 /// The default of `allowedTargets`.
 pub(super) const DEFAULT_TARGETS: [TargetKind; 3] =
@@ -77,16 +81,23 @@ pub(crate) struct ReplayPolicy {
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_edit: bool,
 
-    /// Whether every replay and discard, including those of recovery, first copies each message to originalsQueue,
-    /// which must be set. Default false. Not on NATS.
+    /// Whether every replay and discard, including those of recovery, first keeps a copy of each message, from which a
+    /// discard can be undone. On RabbitMQ the operator declares a queue for the copies, unless originalsQueue names one.
+    /// Kafka needs no copy, and SQS needs originalsQueue. Default false. Not on NATS.
     #[serde(default, skip_serializing_if = "is_false")]
     pub keep_originals: bool,
 
     /// An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed
-    /// and discarded messages. Default: the parking lot. Not on NATS.
+    /// and discarded messages. They never expire there. Default on RabbitMQ: the parking lot for edits, and otherwise
+    /// QUEUE.redrive.originals. Not on NATS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::own_name")]
     pub originals_queue: Option<String>,
+
+    /// How long QUEUE.redrive.originals keeps each copy, 1s to 3650d. A change applies to later copies. Needs
+    /// keepOriginals without originalsQueue. Default 7d. Only on RabbitMQ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub originals_retention: Option<Duration>,
 
     /// Whether every replay, including those of recovery, writes all of Redrive's headers as strings, for consumers
     /// that accept no other type. Default false. Only on RabbitMQ.
@@ -132,7 +143,25 @@ pub(crate) struct ReplayPolicy {
     pub secret_ref: Option<SecretRef>,
 }
 
+impl RetryPipelineSpec {
+    /// The queue with the originals, other than the parking lot.
+    pub(crate) fn originals_queue(&self) -> Option<String> {
+        let policy = self.replay_policy.as_ref()?;
+        let is_declared = policy.retention_of_originals().is_some() && self.broker.has_topology();
+        policy
+            .originals_queue
+            .clone()
+            .or_else(|| is_declared.then(|| names::originals_queue(&self.source.queue.name)))
+    }
+}
+
 impl ReplayPolicy {
+    /// Set if the policy keeps originals, and names no queue for them.
+    pub(crate) fn retention_of_originals(&self) -> Option<Duration> {
+        (self.keep_originals && self.originals_queue.is_none())
+            .then(|| self.originals_retention.unwrap_or(DEFAULT_RETENTION))
+    }
+
     /// The headers that the console and the commands may show, or `None` for all.
     pub(crate) fn shown_headers(&self) -> Option<Vec<String>> {
         let shows_all = self.visible_headers.iter().any(|name| name == ALL_HEADERS);

@@ -8,6 +8,7 @@ pub mod error_type;
 pub mod failure;
 pub mod history;
 mod inherited;
+pub mod kept;
 pub mod origin;
 pub mod pipeline_queues;
 pub mod relocate;

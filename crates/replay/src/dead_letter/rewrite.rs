@@ -48,6 +48,8 @@ pub mod header {
     pub const SET_ASIDE_AT: &str = "x-redrive-set-aside-at";
     /// The `DlqReplay` that has set it aside or kept it as an original, as `namespace/name`. A replay removes this header.
     pub const SET_ASIDE_BY: &str = "x-redrive-set-aside-by";
+    /// On a kept original: the operation, the users and the justification of its replay, as JSON. A replay or a restore removes this header.
+    pub const KEPT_FOR: &str = "x-redrive-kept-for";
     /// `true` on the kept original of an edited message, and on any original in the parking lot. A replay removes this header.
     pub const SUPERSEDED: &str = "x-redrive-superseded";
     /// The users who have requested and approved its restore in the team console. A replay removes this header.
@@ -62,7 +64,8 @@ pub fn last_replay(message: &Message) -> Option<&str> {
 /// Headers that would route a copy to further queues, and the counters of the queue that the message was in.
 pub(crate) const DELIVERY_HEADERS: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
 
-const SET_ASIDE_HEADERS: [&str; 6] = [
+const SET_ASIDE_HEADERS: [&str; 7] = [
+    header::KEPT_FOR,
     header::RESTORED_BY,
     header::SET_ASIDE_AT,
     header::SET_ASIDE_BY,

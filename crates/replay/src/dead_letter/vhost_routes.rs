@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::{Arg, Args};
-use redrive_topology::names::is_replay_lock;
+use redrive_topology::names::is_auxiliary_queue;
 use redrive_topology::observed::Observed;
 use redrive_topology::routes::roles::{QueueRoutes, VhostRoles};
 use redrive_topology::routes::unroutable::{CurrentRoute, PublishedMessage};
@@ -48,7 +48,8 @@ impl VhostRoutes {
         let policies = PolicyIndex::of(&observed);
         let mut dead_letter_routes = HashMap::new();
         let mut senders = BTreeMap::<_, BTreeSet<_>>::new();
-        for (name, queue) in observed.queues.iter().filter(|(name, _)| *name != dlq && !is_replay_lock(name))
+        for (name, queue) in
+            observed.queues.iter().filter(|(name, _)| *name != dlq && !is_auxiliary_queue(name))
         {
             let Some(DeadLetterRoute { exchange, key, .. }) = DeadLetterRoute::of(name, queue, &policies)
             else {

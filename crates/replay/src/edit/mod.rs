@@ -10,6 +10,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use regex::Regex;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,7 @@ pub use self::patch::JsonPatch;
 use crate::dead_letter::broker_rules::remove_earlier_values;
 use crate::dead_letter::compatibility::{ConsumerPreparation, is_signature_header};
 use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::kept::KeptFor;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::{FrameworkTable, is_retry_state_header};
 use crate::message::broker::{BrokerKind, RESERVED_HEADER, has_reserved_header};
@@ -62,6 +64,10 @@ pub struct MessageEdit {
     pub originals_queue: Option<String>,
     /// Whether that queue is the pipeline's own parking lot.
     pub uses_parking_lot: bool,
+    /// Set if Redrive declares that queue for the originals, which then expire.
+    pub retention: Option<Duration>,
+    /// What each original records about the run.
+    pub kept_for: Option<KeptFor>,
 }
 
 /// A message before and after an edit, each with its payload as the body, or with the envelope that the patch changes.

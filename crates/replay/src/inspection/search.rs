@@ -11,6 +11,7 @@ use regex::{Regex, RegexBuilder};
 use crate::dead_letter::broker_rules::record_key;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::origin;
+use crate::dead_letter::rewrite::header::KEPT_FOR;
 use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
@@ -209,7 +210,8 @@ impl SearchableText {
         for (name, value) in [("message group", view.group()), ("trace header", view.trace_header())] {
             value.iter().for_each(|value| text.add_field(name, value));
         }
-        for (name, value) in properties.shown_headers() {
+        // A justification can name a message, and all originals of its replay have it.
+        for (name, value) in properties.shown_headers().filter(|(name, _)| *name != KEPT_FOR) {
             let is_failure = context.frameworks.is_failure_header_in(properties, name);
             if is_failure || rules.permits_header(name) {
                 text.add_header(name, value, is_failure, context.frameworks);

@@ -122,6 +122,13 @@ impl MessageStory {
         if self.count > 1 { format!("{name} (×{})", self.count) } else { name }
     }
 
+    /// Whether a replay that has ended at this time, or still runs, may have moved the message after its last known move.
+    pub fn may_continue_in(&self, replay: &str, ended: Option<Timestamp>) -> bool {
+        let is_known = self.events.iter().any(|event| event.actor.replay.as_deref() == Some(replay));
+        let last = self.events.iter().filter_map(|event| event.time).max();
+        !is_known && ended.is_none_or(|ended| last <= Some(ended))
+    }
+
     /// Follows its name.
     pub fn describe_state(&self) -> String {
         let as_last_known = |done| {

@@ -502,7 +502,7 @@ impl ReplayClassifier {
         Ok(AppliedEdit { original: self.copy_original(original, now)?, changes })
     }
 
-    /// The copy for the queue of originals, if the run has one. It is set aside without an expiration.
+    /// The copy for the queue of originals, if the run has one. It expires only after the retention.
     ///
     /// Replays leave a copy that is marked as superseded. An unedited copy in a separate queue needs no mark, so it is
     /// an ordinary dead letter once it is restored.
@@ -513,8 +513,10 @@ impl ReplayClassifier {
             let headers = original.properties.headers.get_or_insert_default();
             headers.insert(header::SUPERSEDED.to_owned(), "true".into());
         }
+        edit.kept_for.iter().for_each(|kept_for| kept_for.write(&mut original.properties));
+        original.properties.expiration = edit.retention.map(|retention| retention.as_millis().to_string());
         let to = PublishAddress { exchange: "", routing_key: queue };
-        let rewriting = Rewriting { keep_expiration: false, idempotency: None, ..self.rewriting.clone() };
+        let rewriting = Rewriting { keep_expiration: true, idempotency: None, ..self.rewriting.clone() };
         rewrite_edited(original, identity, to, Purpose::Quarantine, &rewriting, self.wire, now).map(Some)
     }
 }
@@ -568,6 +570,7 @@ impl MessageClassifier for ReplayClassifier {
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use super::*;
+    use crate::dead_letter::kept::{self, KeptFor, KeptOperation};
     use crate::dead_letter::rewrite::as_test;
     use crate::framework::{FrameworkColumn, FrameworkTable};
     use crate::message::{HeaderTable, Outgoing, Properties};
@@ -751,6 +754,29 @@ mod tests {
             message = Message { properties: sent.properties, ..Message::default() };
         }
         assert_eq!(classifier.route(message, FENCE), MessageDecision::Leave(KeptReason::TooManyReplays));
+    }
+
+    #[test]
+    fn original_records_its_discard_and_expires_until_it_is_restored() {
+        let kept_for = KeptFor {
+            operation: KeptOperation::Discard,
+            requested_by: Some("requester".to_owned()),
+            approved_by: None,
+            justification: "test orders".to_owned(),
+        };
+        let edit = MessageEdit {
+            originals_queue: Some("kept".to_owned()),
+            retention: Some(std::time::Duration::from_secs(60)),
+            kept_for: Some(kept_for.clone()),
+            ..MessageEdit::default()
+        };
+        let mut classifier =
+            classifier(ReplayTarget::Discard, Criteria::default(), None).with_edit(Some(edit));
+        assert_eq!(classifier.classify(Message::default(), FENCE), MessageDecision::Discard);
+        let mut copy = classifier.take_edit().unwrap().original.unwrap().properties;
+        assert_eq!((KeptFor::read(&copy), copy.expiration.as_deref()), (Some(kept_for), Some("60000")));
+        kept::release(&mut copy);
+        assert_eq!((KeptFor::read(&copy), copy.expiration), (None, None));
     }
 
     #[test]

@@ -367,7 +367,8 @@ impl ImportState<'_> {
             }
         }
         for name in self.input.observed.queues.keys() {
-            if self.taken.described.contains(name) || !wanted(name) {
+            if self.taken.described.contains(name) || !wanted(name) || crate::names::is_originals_queue(name)
+            {
                 continue;
             }
             match graph.leftover(self.input, name) {

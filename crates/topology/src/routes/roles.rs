@@ -11,7 +11,7 @@ use super::trace::RouteTracer;
 use super::unroutable::collecting_exchange;
 use super::{DeadLetterRoute, QueueClients, RouteInput, marked, ttl_argument};
 use crate::effective::PolicyIndex;
-use crate::names::is_replay_lock;
+use crate::names::is_auxiliary_queue;
 use crate::observed::Observed;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -200,7 +200,7 @@ impl QueueGraph<'_> {
             }
         }
         for (name, _) in self.unmarked() {
-            if is_named(name) && keeps(name) && !sources.contains(name) && !is_replay_lock(name) {
+            if is_named(name) && keeps(name) && !sources.contains(name) && !is_auxiliary_queue(name) {
                 insert(&mut found, name, []);
             }
         }

@@ -3,7 +3,7 @@
 use super::{DeadLetterRoute, follow};
 use crate::effective::PolicyIndex;
 use crate::model::{Arg, Args, Destination};
-use crate::names::{OWNER_EXCHANGE, is_replay_lock};
+use crate::names::{OWNER_EXCHANGE, is_auxiliary_queue};
 use crate::observed::{Observed, ObservedQueue};
 
 /// The other queues that may dead-letter to a queue.
@@ -20,7 +20,7 @@ pub fn dead_letter_senders<'a>(
     let by_policy =
         observed.policies.iter().any(|policy| has_sender(&policy.definition, "dead-letter-exchange"));
     // A policy for all queues also matches the lock queue that a replay holds for this DLQ.
-    let is_other = |name: &str| name != dlq && !is_replay_lock(name);
+    let is_other = |name: &str| name != dlq && !is_auxiliary_queue(name);
     let others = observed.queues.iter().filter(|(name, _)| is_other(name));
     others
         .filter(|(_, queue)| by_policy || has_sender(&queue.arguments, "x-dead-letter-exchange"))

@@ -6,7 +6,7 @@ use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::{Args, Binding, Destination, Exchange};
-use redrive_topology::names::is_replay_lock;
+use redrive_topology::names::is_auxiliary_queue;
 use redrive_topology::observed::Observed;
 use redrive_topology::ownership::owner_of;
 use redrive_topology::pipeline::PipelineNames;
@@ -23,7 +23,7 @@ pub(super) fn surroundings_of(dlq: &str, observed: Observed, clients: QueueClien
     let policies = PolicyIndex::of(&observed);
     let mut found =
         QueueSurroundings { owner: operator_pipeline(&observed, dlq), ..QueueSurroundings::default() };
-    for name in observed.queues.keys().filter(|name| *name != dlq && !is_replay_lock(name)) {
+    for name in observed.queues.keys().filter(|name| *name != dlq && !is_auxiliary_queue(name)) {
         found.other_queues.insert(name.clone());
         if replay_bindings(&observed, name).next().is_some() {
             found.with_replay_exchange.insert(name.clone());

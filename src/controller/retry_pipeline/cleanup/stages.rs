@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
+use redrive_topology::names::is_originals_queue;
 
 use super::super::super::api_server::WriteError;
 use super::super::super::events::EventKind;
@@ -150,6 +151,9 @@ fn under_way(stage: CleanupStage) -> &'static str {
 
 fn not_empty(queues: &[(String, Option<i64>)], object: &RetryPipeline) -> String {
     let text = |(name, count): &(String, Option<i64>)| match count {
+        Some(count) if is_originals_queue(name) => {
+            format!("{name} holds {count} kept originals, until they expire or you purge that queue")
+        }
         Some(count) => format!("{name} holds {count} messages"),
         None => format!("{name} can't be proven empty"),
     };
@@ -162,9 +166,10 @@ fn not_empty(queues: &[(String, Option<i64>)], object: &RetryPipeline) -> String
         }
         None => format!("set the {RELEASE} annotation to \"true\""),
     };
-    let advice = format!(
-        "consume the messages. To replay them, end the deletion and create the pipeline again. To end it and keep all \
-         objects on the broker: {release}"
-    );
+    let remedy = match queues.iter().all(|(name, _)| is_originals_queue(name)) {
+        true => "the deletion then continues",
+        false => "consume the messages. To replay them, end the deletion and create the pipeline again",
+    };
+    let advice = format!("{remedy}. To end it and keep all objects on the broker: {release}");
     shortened(format!("{}: {advice}", texts.join(", ")))
 }

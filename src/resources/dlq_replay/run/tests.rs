@@ -367,7 +367,7 @@ fn replays_and_discards_keep_originals_only_on_request_and_with_the_same_plan_ha
 #[test]
 fn keeping_originals_needs_a_named_queue_that_the_pipeline_does_not_read() {
     for (policy, remedy) in [
-        ("{keepOriginals: true}", "name it in replayPolicy.originalsQueue"),
+        ("{keepOriginals: true, originalsRetention: 10ms}", "write 1s to 3650d"),
         ("{keepOriginals: true, originalsQueue: orders.dlq}", "name another queue"),
     ] {
         let problems = run("", EVERYTHING, policy).unwrap_err();

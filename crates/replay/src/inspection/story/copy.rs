@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use crate::cause::{Cause, UNTYPED_ERROR};
 use crate::dead_letter::broker_rules::{first_failure_millis, record_key};
 use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::kept::KeptFor;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::dead_letter::rewrite::{header, replays};
 use crate::dead_letter::secrets::mask_secrets;
@@ -63,6 +64,8 @@ pub struct CopyHistory {
     pub(super) replayed: Option<HeaderMove>,
     pub(super) set_aside: Option<HeaderMove>,
     pub(super) restored_by: Option<Box<str>>,
+    /// Set only for a copy among the originals.
+    pub(super) kept_for: Option<Box<KeptFor>>,
 }
 
 #[derive(Clone, Debug)]
@@ -117,6 +120,7 @@ impl CopyHistory {
             replayed: read_move(header::AT, header::REQUEST),
             set_aside: read_move(header::SET_ASIDE_AT, header::SET_ASIDE_BY),
             restored_by: text(header::RESTORED_BY).map(Into::into),
+            kept_for: None,
         }
     }
 
@@ -147,6 +151,8 @@ impl MessageCopy {
             Some(line) => format!("{}: {line}", cause.summary()),
             None => cause.summary().to_owned(),
         };
+        let is_original = matches!(place, CopyPlace::Originals(_));
+        let kept_for = is_original.then(|| KeptFor::read(&message.properties)).flatten().map(Box::new);
         Self {
             place,
             fingerprint,
@@ -154,7 +160,7 @@ impl MessageCopy {
             key: None,
             error: shorten(&error),
             failed: context.frameworks.failure_time(message),
-            history: CopyHistory::read(message),
+            history: CopyHistory { kept_for, ..CopyHistory::read(message) },
         }
     }
 

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use super::copy::{CopyPlace, HeaderMove, MessageCopy};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, UndoSource};
+use crate::dead_letter::kept::{KeptFor, KeptOperation};
 use crate::message::fingerprint::Fingerprint;
 use crate::settings::{from_epoch_millis, to_epoch_millis};
 
@@ -33,6 +34,21 @@ impl OrderedEvent {
     fn new(kind: StoryEventKind, time: u64, actor: StoryActor) -> Self {
         let event = StoryEvent { kind, time: Some(to_whole_seconds(time)), error: None, actor };
         Self { order: time, taken: None, event }
+    }
+
+    fn of_original(header: &HeaderMove, kept_for: &KeptFor) -> Self {
+        let kind = match kept_for.operation {
+            KeptOperation::Replay => StoryEventKind::Replayed,
+            KeptOperation::Edit => StoryEventKind::Edited,
+            KeptOperation::Discard => StoryEventKind::Discarded,
+        };
+        let actor = StoryActor {
+            replay: Some(header.replay.to_string()),
+            requested_by: kept_for.requested_by.clone(),
+            approved_by: kept_for.approved_by.clone(),
+            justification: Some(kept_for.justification.clone()),
+        };
+        Self::new(kind, header.time, actor)
     }
 
     fn undated(kind: StoryEventKind, order: u64) -> Self {
@@ -148,6 +164,15 @@ impl MessageEvidence<'_> {
             taken: recorded.fingerprint,
             ..OrderedEvent::new(recorded.kind, to_epoch_millis(recorded.time), recorded.actor.clone())
         }));
+        for (header, kept_for) in self
+            .copies
+            .iter()
+            .filter_map(|copy| copy.history.set_aside.as_ref().zip(copy.history.kept_for.as_deref()))
+        {
+            if !events.iter().any(|event| event.is_by(&header.replay)) {
+                events.push(OrderedEvent::of_original(header, kept_for));
+            }
+        }
         let replays = self.copies.iter().filter_map(|copy| {
             let replayed = copy.history.replayed.as_ref()?;
             let is_edit =

@@ -324,7 +324,7 @@ spec:
                 - message: give the reason for the replay in 5 characters or more, such as a ticket or the deployed fix
                   rule: self.trim().size() >= 5
               maxReplaysPerMessage:
-                description: How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue replay-limit if the pipeline has quarantine queues, otherwise it stays. Setting aside and discarding have no such limit. Default 3.
+                description: How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue replay-limit if the pipeline has quarantine queues, otherwise it stays. Setting aside and discarding have no such limit. Test messages and the replays of recovery don't count. Default 3.
                 format: int32
                 maximum: 100.0
                 minimum: 1.0
@@ -1261,7 +1261,7 @@ spec:
                     format: int64
                     type: integer
                   matchingBytes:
-                    description: Their size in bytes, with headers.
+                    description: The size of the matching messages in bytes, with headers.
                     format: int64
                     type: integer
                   operation:
@@ -1287,6 +1287,10 @@ spec:
                     description: A hash over the pace and guard of the plan. If they change before the approval, the operator makes a new plan.
                     maxLength: 64
                     type: string
+                  staying:
+                    description: How many of them stay in the queue, such as after too many replays. The findings have the reasons.
+                    format: int64
+                    type: integer
                   variants:
                     description: The 5 largest variants of each of these causes that has several.
                     items:
@@ -1456,6 +1460,11 @@ spec:
                   headersDropped:
                     description: Whether an adaptive replay has seen a message return without Redrive's headers, which count its replays.
                     type: boolean
+                  heartbeat:
+                    description: When the worker last reported. It does so at least every 20 seconds, unless the replay is suspended. The operator replaces a worker that is silent for a minute.
+                    format: date-time
+                    maxLength: 64
+                    type: string
                   inFlight:
                     description: The maximum number of messages that may have been published without being settled.
                     format: int64
@@ -1631,6 +1640,11 @@ spec:
                 - unmovable
                 - unroutable
                 type: object
+              reverified:
+                description: When the operator found the request still unapproved, after the admission policies were installed again.
+                format: date-time
+                maxLength: 64
+                type: string
               summary:
                 description: How it ended.
                 properties:

@@ -825,7 +825,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   keepOriginals:
-                    description: Whether every replay and discard, including those of recovery, first copies each message to originalsQueue, which must be set. Default false. Not on NATS.
+                    description: Whether every replay and discard, including those of recovery, first keeps a copy of each message, from which a discard can be undone. On RabbitMQ the operator declares a queue for the copies, unless originalsQueue names one. Kafka needs no copy, and SQS needs originalsQueue. Default false. Not on NATS.
                     type: boolean
                   maxRate:
                     description: The maximum number of messages per second, 1 to 100000. Default 100.
@@ -839,7 +839,7 @@ spec:
                     minimum: 0.0
                     type: integer
                   originalsQueue:
-                    description: 'An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed and discarded messages. Default: the parking lot. Not on NATS.'
+                    description: 'An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed and discarded messages. They never expire there. Default on RabbitMQ: the parking lot for edits, and otherwise QUEUE.redrive.originals. Not on NATS.'
                     maxLength: 255
                     minLength: 1
                     type: string
@@ -854,6 +854,16 @@ spec:
                       rule: self != '.' && self != '..'
                     - message: 'names that start with amq. or redrive. are reserved: choose another name'
                       rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
+                  originalsRetention:
+                    description: How long QUEUE.redrive.originals keeps each copy, 1s to 3650d. A change applies to later copies. Needs keepOriginals without originalsQueue. Default 7d. Only on RabbitMQ.
+                    format: duration
+                    maxLength: 32
+                    minLength: 2
+                    pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'a duration of zero has no meaning here: write 1ms or more'
+                      rule: self >= duration('1ms')
                   preset:
                     description: 'OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking lot for the originals of edits. On Kafka and SQS it allows edits only with originalsQueue, and on NATS never. Another user must approve each edit and discard. Fields that you set override it. Default: none.'
                     enum:
@@ -1326,8 +1336,10 @@ spec:
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)))'
             - message: 'the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
               rule: (!has(self.replayPolicy) || !has(self.replayPolicy.preset)) || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || (!has(self.deadLetter) || !has(self.deadLetter.parkingLot)) || self.deadLetter.parkingLot
-            - message: 'replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue'
-              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.keepOriginals)) || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue)
+            - message: 'on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue'
+              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.keepOriginals)) || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue) || !has(self.broker.sqs)
+            - message: 'replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention'
+              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.originalsRetention)) || has(self.replayPolicy.keepOriginals) && self.replayPolicy.keepOriginals && !has(self.replayPolicy.originalsQueue)
             - message: 'replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
               rule: (!has(self.replayPolicy) || !has(self.replayPolicy.allowEdit)) || !self.replayPolicy.allowEdit || has(self.replayPolicy.preset) || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot
             - message: 'the circuit breaker pauses the retry queues of mode Broker: leave out recovery.circuitBreaker, or use that mode'
@@ -1424,6 +1436,8 @@ spec:
               rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.reasons))'
             - message: 'recovery.select.routingKeys does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.routingKeys))'
+            - message: 'replayPolicy.originalsRetention does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.stringHeaders))'
             - message: 'retry does not apply to Kafka: leave it out'
@@ -1510,6 +1524,8 @@ spec:
               rule: '!has(self.broker.sqs) || !(has(self.driftPolicy))'
             - message: 'mergePolicy does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.mergePolicy))'
+            - message: 'replayPolicy.originalsRetention does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.stringHeaders))'
             - message: 'retry does not apply to SQS: leave it out'
@@ -1596,6 +1612,8 @@ spec:
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.keepOriginals))'
             - message: 'replayPolicy.originalsQueue does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue))'
+            - message: 'replayPolicy.originalsRetention does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.stringHeaders))'
             - message: 'retry does not apply to NATS: leave it out'

@@ -51,6 +51,11 @@ annotations:
       name: causenotesets.redrive.dev
       displayName: Notes on causes
       description: The notes and owners that users of the console give to the causes of a pipeline's dead letters
+    - kind: ReplayHistory
+      version: v1alpha1
+      name: replayhistories.redrive.dev
+      displayName: History of replays
+      description: Who has requested and approved the finished replays of a pipeline, and why
   artifacthub.io/crdsExamples: |
     - apiVersion: redrive.dev/v1alpha1
       kind: RetryPipeline

@@ -178,9 +178,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn operator_needs_no_crd_for_notes() {
+    async fn operator_needs_no_crd_for_notes_or_histories() {
         let mut document = json!({});
-        for crd in crds::all().iter().filter(|crd| crd.spec.names.kind != "CauseNoteSet") {
+        for crd in
+            crds::all().iter().filter(|crd| ["RetryPipeline", "DlqReplay"].contains(&&*crd.spec.names.kind))
+        {
             let kind = &crd.spec.names.kind;
             let mut schema = json!(crd.spec.versions[0].schema)["openAPIV3Schema"].take();
             schema["x-kubernetes-group-version-kind"] = json!([{"group": GROUP, "kind": kind}]);

@@ -89,3 +89,64 @@ async fn discard_fails_if_the_pipeline_no_longer_keeps_the_originals_of_its_plan
     assert_eq!(moved(&ended), 0);
     world.leave().await;
 }
+
+#[tokio::test]
+async fn own_queue_keeps_originals_for_their_retention_even_under_a_dead_letter_policy() {
+    let policy = json!({"keepOriginals": true, "originalsRetention": "2s"});
+    let world = World::with_dead_letters("ro-own", policy, 3).await;
+    let definition = json!({"dead-letter-exchange": "", "dead-letter-routing-key": DLQ});
+    let to_dlq = json!({"pattern": "originals$", "apply-to": "queues", "definition": definition});
+    world.broker.put(&["policies", &world.vhost, "catch-all"], to_dlq).await;
+    world.replay("short", json!({"select": {"limit": 1}, "guard": {"waitForReturns": "0s"}})).await;
+    world.until_phase("short", "Completed").await;
+    world
+        .edit(
+            "orders",
+            json!({"replayPolicy": {"originalsRetention": null}, "deletionPolicy": "DeleteIfEmpty"}),
+        )
+        .await;
+    world.replay("long", json!({"guard": {"waitForReturns": "0s"}})).await;
+    let findings = json!(world.until_phase("long", "Completed").await.status)["plan"]["findings"].to_string();
+    assert!(findings.contains("keeps the originals of the messages for 7d"), "{findings}");
+    let originals = format!("{SOURCE}.redrive.originals");
+    world.until_messages(&[(&originals, 2), (DLQ, 0), (SOURCE, 3)]).await;
+
+    world.broker.purge(&world.vhost, SOURCE).await;
+    world.delete("orders").await;
+    world.until_event("orders", "holds 2 kept originals").await;
+    world.edit("orders", json!({"deletionPolicy": "Delete"})).await;
+    world.until_gone("orders").await;
+    assert!(!world.broker.get(&["queues", &world.vhost]).await.to_string().contains("originals"));
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn record_of_a_discard_without_a_copy_outlasts_the_replay_and_its_pipeline() {
+    let world =
+        World::with_dead_letters("ro-history", json!({"allowedTargets": ["WorkQueue", "Discard"]}), 3).await;
+    world.replay("typo", json!({"select": {"causes": ["bcdfghjklm"]}})).await;
+    let warning = world.until_event("typo", "the causes are").await;
+    assert!(warning.contains("CauseNotFound") && warning.contains("no error recorded, 3"), "{warning}");
+
+    world
+        .replay("r", json!({"to": {"discard": {}}, "requestedBy": "requester", "ttlAfterFinished": "0s"}))
+        .await;
+    let findings =
+        json!(world.until_phase("r", "AwaitingApproval").await.status)["plan"]["findings"].to_string();
+    assert!(findings.contains("NoCopyKept"), "{findings}");
+    world.approve("r", 3).await;
+    world.until_replay_is_gone("r").await;
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+
+    let (code, summary, error) = run(&["audit", "r", "-n", &world.namespace], &[]).await;
+    assert_eq!(code, 0, "{error}");
+    let summary: serde_json::Value = serde_json::from_str(&summary).unwrap();
+    let fields = ["requestedBy", "approvedBy", "justification", "moved", "result"].map(|name| &summary[name]);
+    assert_eq!(
+        json!(fields),
+        json!(["requester", "approver@example.com", "the fix is deployed", 3, "Completed"])
+    );
+    assert_eq!(run(&["audit", "-n", &world.namespace], &[]).await.1.lines().count(), 2);
+    world.leave().await;
+}

@@ -21,9 +21,8 @@ async fn search(world: &World, text: &str) -> Value {
 async fn discarded_order_is_found_by_its_key_and_comes_back_alone_unless_bodies_are_hidden() {
     let mut world = World::for_replays("story").await;
     world.start();
-    let policy = json!({"preset": "OnCall", "keepOriginals": true, "originalsQueue": "originals"});
+    let policy = json!({"preset": "OnCall", "keepOriginals": true});
     world.create_ready("orders", json!({"messageKey": {"body": "/orderId"}, "replayPolicy": policy})).await;
-    world.broker.put(&["queues", &world.vhost, "originals"], json!({"durable": true})).await;
     let wire = Wire::open(&world).await;
     for body in [br#"{"orderId":4711}"#, br#"{"orderId":4712}"#] {
         wire.publish_with_body("", DLQ, vec![BasicProperties::default()], body).await;
@@ -32,6 +31,8 @@ async fn discarded_order_is_found_by_its_key_and_comes_back_alone_unless_bodies_
     world.until_phase("cancelled", "AwaitingApproval").await;
     world.approve("cancelled", 2).await;
     world.until_phase("cancelled", "Completed").await;
+    world.delete_replay("cancelled").await;
+    world.until_replay_is_gone("cancelled").await;
 
     let story = search(&world, "orderId=4711").await;
     assert_eq!(
@@ -39,6 +40,7 @@ async fn discarded_order_is_found_by_its_key_and_comes_back_alone_unless_bodies_
         (&json!("Discarded"), &json!("ann")),
         "{story}"
     );
+    assert!(story["isIncomplete"].is_null(), "{story}");
 
     let binary = Path::new(env!("CARGO_BIN_EXE_redrive"));
     let undo = story["undoCommand"].as_str().unwrap().replace("redrive ", &format!("{} ", binary.display()));

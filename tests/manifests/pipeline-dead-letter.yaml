@@ -134,8 +134,16 @@ refused:
 case: kept originals without a named queue
 base: pipeline
 manifest: {spec: {replayPolicy: {keepOriginals: true}, deadLetter: {parkingLot: true}}}
+---
+case: a retention for the originals
+base: pipeline
+manifest: {spec: {replayPolicy: {keepOriginals: true, originalsRetention: 14d}}}
+---
+case: a retention for the originals in the user's queue
+base: pipeline
+manifest: {spec: {replayPolicy: {keepOriginals: true, originalsQueue: kept, originalsRetention: 14d}}}
 refused:
-  - 'spec: replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue'
+  - 'spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention'
 ---
 case: a trace link that is a script
 base: pipeline

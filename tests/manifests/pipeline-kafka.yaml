@@ -7,6 +7,10 @@ case: on Kafka, fields that apply
 base: kafka
 manifest: {spec: {broker: {kafka: {consumerGroup: billing, replayTopic: Orders_retry, ledgerTopic: shop.ledger}}, owner: {team: shop}, deadLetter: {survey: false}, messageKey: {body: /id}, frameworkHeaders: {errorType: error}, replayPolicy: {preset: OnCall, originalsQueue: originals, secretRef: {name: other}}, recovery: {delays: [1m], select: {newerThan: 1h}}, suspend: true}}
 ---
+case: on Kafka, kept originals without a topic
+base: kafka
+manifest: {spec: {replayPolicy: {keepOriginals: true}}}
+---
 case: on Kafka, a preset without edits
 base: kafka
 manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: false, allowedTargets: [WorkQueue, Queue, Discard]}}}

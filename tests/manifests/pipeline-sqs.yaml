@@ -3,6 +3,12 @@ case: on SQS, fields that apply
 base: sqs
 manifest: {spec: {broker: {sqs: {replayTargets: [repairs, "function:repair:live"]}}, owner: {team: shop}, deadLetter: {survey: false}, messageKey: {body: /id}, frameworkHeaders: {errorType: error}, replayPolicy: {preset: OnCall, allowedTargets: [Queue], originalsQueue: originals, secretRef: {name: other}}, suspend: true}}
 ---
+case: on SQS, kept originals without a queue
+base: sqs
+manifest: {spec: {replayPolicy: {keepOriginals: true}}}
+refused:
+  - "spec: on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue"
+---
 case: on SQS, FIFO queues with a Secret
 base: sqs
 manifest: {spec: {broker: {sqs: {region: us-gov-west-1, roleArn: null, secretRef: {name: aws}}}, source: {queue: {name: orders.fifo}}, deadLetter: {name: orders-dlq.fifo}}}

@@ -304,7 +304,7 @@ impl Management {
         }
     }
 
-    pub(super) async fn has_queue(&self, vhost: &str, queue: &str) -> Result<bool, BrokerError> {
+    pub(crate) async fn has_queue(&self, vhost: &str, queue: &str) -> Result<bool, BrokerError> {
         match self.queue_row(vhost, queue, "?disable_stats=true&columns=name").await {
             Err(BrokerError::NotFound { .. }) => self.explain_missing(vhost).await.map(|()| false),
             row => row.map(|_| true),

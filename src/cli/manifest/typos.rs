@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use crate::resources::{GROUP, VERSION};
 
-const KINDS: [&str; 3] = ["RetryPipeline", "DlqReplay", "CauseNoteSet"];
+const KINDS: [&str; 4] = ["RetryPipeline", "DlqReplay", "CauseNoteSet", "ReplayHistory"];
 
 /// The wrong field and its fix, if the document was meant for Redrive. Other projects may have kinds of the same name.
 pub(super) fn find_misspelt_type(

@@ -10,8 +10,8 @@ use serde_json::json;
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
 use super::history;
-use crate::resources::conditions::{ReplayCondition, ReplayReason};
-use crate::resources::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline};
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,7 +94,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
         if replay.spec.is_requested_by(approval.approver_account.as_ref()) {
             return ApprovalState::OwnRequest;
         }
-        let age = approved_since(replay).map(|since| facts.since(since)).unwrap_or_default();
+        let age = replay.approved_since().map(|since| facts.since(since)).unwrap_or_default();
         return match approval.plan_hash == plan.hash {
             false => ApprovalState::Mismatch,
             true if age > facts.settings.approval_lasts => ApprovalState::Expired,
@@ -152,17 +152,6 @@ pub(super) fn explain_unverifiable(replay: &DlqReplay, pipeline: &RetryPipeline,
         Some(finding) => format!("{finding}; {why}"),
         None => why.to_owned(),
     }
-}
-
-/// When the operator first accepted the approval.
-pub(super) fn approved_since(replay: &DlqReplay) -> Option<&Time> {
-    let mut conditions = replay.status.iter().flat_map(|status| &status.conditions);
-    let approved = conditions.find(|one| {
-        one.type_ == ReplayCondition::Approved.as_str()
-            && one.status == "True"
-            && one.reason == ReplayReason::Approved.as_str()
-    });
-    approved.map(|approved| &approved.last_transition_time)
 }
 
 fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64, words: BrokerWords) -> String {

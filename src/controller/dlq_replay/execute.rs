@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
 
+use super::approval::Allowance;
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
 use super::make_plan::{lock_between_rounds, make_plan};
@@ -66,12 +67,7 @@ pub(super) async fn execute(
                 ReplayConditionUpdate::waiting(ReplayReason::AwaitingApproval, "an approval is required");
             save(replay, &update, context, |status| status.reverified = Some(now())).await?;
         }
-        ReplayStep::Admit(allowance) => {
-            let marked = finalizer::mark_as_run(client, replay).await?;
-            let admission = Admission { by: allowance.by, max_messages: allowance.max_messages, time: now() };
-            let update = allowance.shown_in(ReplayConditionUpdate::starting(), words);
-            save(&marked, &update, context, |status| status.admission = Some(admission)).await?;
-        }
+        ReplayStep::Admit(allowance) => admit(replay, allowance, context, words).await?,
         ReplayStep::MarkAsRun => drop(finalizer::mark_as_run(client, replay).await?),
         ReplayStep::RunWorker(update) => return run_worker(&update, facts, context).await,
         ReplayStep::AdoptRun(kills) => adopt_run(Some(kills), facts, context).await?,
@@ -134,6 +130,18 @@ async fn save_plan(
     }
     context.replays.plans.on_saved(&uid(replay));
     Ok(())
+}
+
+async fn admit(
+    replay: &DlqReplay,
+    allowance: Allowance,
+    context: &Context,
+    words: BrokerWords,
+) -> Result<(), WriteError> {
+    let marked = finalizer::mark_as_run(&context.client, replay).await?;
+    let admission = Admission { by: allowance.by, max_messages: allowance.max_messages, time: now() };
+    let update = allowance.shown_in(ReplayConditionUpdate::starting(), words);
+    save(&marked, &update, context, |status| status.admission = Some(admission)).await
 }
 
 /// Ensures that a worker runs. A failure is shown in the conditions only if no worker can run.

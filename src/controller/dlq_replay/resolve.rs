@@ -9,7 +9,6 @@ use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::rights::UsedName;
 
 use super::ReplayError;
-use super::approval::approved_since;
 use super::verifiability::{self, Verifiability};
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
@@ -124,7 +123,7 @@ pub(super) async fn unverifiable(
     }
     let policies = verifiability::verify(&context.client).await?;
     // The users of a replay are immutable, so an approval that the operator has accepted stays valid under new policies.
-    if policies.is_verified() && approved_since(object).is_some() {
+    if policies.is_verified() && object.approved_since().is_some() {
         return Ok(None);
     }
     let reverified = object.status.as_ref().and_then(|status| status.reverified.clone());

@@ -2,6 +2,7 @@
 
 mod accepted_loss;
 mod account;
+mod approval;
 mod automatic;
 mod cause_result;
 mod counts;
@@ -237,15 +238,6 @@ impl DlqReplay {
     pub(crate) fn succeeded(&self) -> Option<&Condition> {
         let conditions = &self.status.as_ref()?.conditions;
         conditions.iter().find(|condition| condition.type_ == ReplayCondition::Succeeded.as_str())
-    }
-
-    /// Whether it has shown `AwaitingApproval`, and has no approval yet. That outlasts other phases, and its end.
-    pub(crate) fn lacks_approval(&self) -> bool {
-        self.status.iter().flat_map(|status| &status.conditions).any(|condition| {
-            condition.type_ == ReplayCondition::Approved.as_str()
-                && condition.reason == ReplayReason::AwaitingApproval.as_str()
-                && condition.status == "False"
-        })
     }
 
     /// The phase with its cause, such as `Paused: 12 of the last 50 messages failed again`.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::conditions::ReplayReason;
-use super::{AdmittedBy, DlqReplay, ReplayOperation, RetryPipeline, Time, is_false, schema};
+use super::{DlqReplay, ReplayOperation, RetryPipeline, Time, is_false, schema};
 
 /// How many of the last replays are kept, and in addition, how many of those in which users have moved messages.
 const KEPT_REPLAYS: usize = 100;
@@ -160,14 +160,6 @@ impl FinishedReplay {
     /// Recovery, and requests that move nothing, must not displace these.
     fn is_move_by_user(&self) -> bool {
         !self.is_automatic && self.removed() > 0
-    }
-}
-
-impl DlqReplay {
-    /// The approver, once the replay has started with that approval.
-    pub(crate) fn approved_by(&self) -> Option<&String> {
-        self.admission().filter(|admission| admission.by == AdmittedBy::Approval)?;
-        Some(&self.spec.approval.as_ref()?.approved_by)
     }
 }
 

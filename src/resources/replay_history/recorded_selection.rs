@@ -3,7 +3,6 @@
 
 use std::sync::LazyLock;
 
-use redrive_replay::message::body_fields::FieldType;
 use redrive_replay::selection::Expression;
 use regex::{Captures, Regex};
 use serde_json::{Value, json};
@@ -50,7 +49,7 @@ fn hide_values(source: String) -> String {
         return source;
     }
     let replace = |found: &Captures<'_>| {
-        let is_type = FieldType::ALL.iter().any(|kind| found[0].trim_matches(['"', '\'']) == kind.name());
+        let is_type = Expression::is_type_name(found[0].trim_matches(['"', '\'']));
         let is_name = found.name("before").or(found.name("after")).is_some();
         if is_type || is_name { found[0].to_owned() } else { HIDDEN.to_owned() }
     };

@@ -13,8 +13,12 @@ use crate::chart::{Namespace, PATIENCE, turn};
 use crate::support::helm::{CHART, HELMS, Helm};
 use crate::support::kubectl;
 
-const DEFINITIONS: [&str; 3] =
-    ["retrypipelines.redrive.dev", "dlqreplays.redrive.dev", "causenotesets.redrive.dev"];
+const DEFINITIONS: [&str; 4] = [
+    "retrypipelines.redrive.dev",
+    "dlqreplays.redrive.dev",
+    "causenotesets.redrive.dev",
+    "replayhistories.redrive.dev",
+];
 
 /// A printer column of the RetryPipeline CRD that the simulated earlier chart lacks.
 const COLUMN: &str = "Drifted";

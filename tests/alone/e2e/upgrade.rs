@@ -83,7 +83,13 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
     world.edit_replay("running", json!({"pace": {"messagesPerSecond": 1, "batch": 1}})).await;
 
     // Earlier releases lack this CRD, so an upgrade must be able to create it.
-    kubectl::say(&["delete", "crd", "causenotesets.redrive.dev", "--ignore-not-found"]);
+    kubectl::say(&[
+        "delete",
+        "crd",
+        "causenotesets.redrive.dev",
+        "replayhistories.redrive.dev",
+        "--ignore-not-found",
+    ]);
     // Without a release build both images have the same tag, and only the annotation replaces the pod.
     release.upgrade(&format!("{},podAnnotations.version=new", node::image().values()));
     next_pod(&world, "controller", Some(&old_operator)).await;

@@ -318,6 +318,27 @@ async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
     world.leave().await;
 }
 
+#[tokio::test]
+async fn frozen_worker_is_replaced_and_its_job_belongs_to_the_service_account() {
+    let world = with_pods("rj-frozen").await;
+    world.broker.fill(&world.vhost, DLQ, 100).await;
+    world.replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 1}})).await;
+    let replay = world.until_replay("r", "has moved something", |replay| moved(replay) > 0).await;
+    let jobs: Api<Job> = Api::namespaced(world.client.clone(), &world.namespace);
+    let job = jobs.list(&ListParams::default()).await.unwrap().items.remove(0);
+    assert_eq!(job.owner_references()[0].kind, "ServiceAccount");
+
+    let worker = format!("replay-worker.*--uid={}", replay.uid().unwrap());
+    assert!(Command::new("pkill").args(["-STOP", "-f", &worker]).status().unwrap().success());
+    let is_silent =
+        |replay: &redrive::api::DlqReplay| text_of(replay, "Succeeded").contains("has stopped reporting");
+    world.until_replay("r", "reports the silence", is_silent).await;
+    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100}})).await;
+    world.until_replay("r", "has ended", |replay| replay.status.as_ref().unwrap().summary.is_some()).await;
+    world.until_messages(&[(DLQ, 0)]).await;
+    world.leave().await;
+}
+
 /// This happens with `redrive controller` on a laptop, if the manifests with the service account were not applied.
 #[tokio::test]
 async fn missing_worker_service_account_is_reported() {

@@ -123,6 +123,11 @@ fn aggregated_roles_grant_no_sensitive_rights() {
                 .any(|part| right.contains(part))
         };
         assert!(into.is_empty() || !rights.iter().any(counts), "{name}: {rights:?}");
+        let writes_history = |right: &String| {
+            right.contains("/replayhistories/")
+                && ![" get", " list", " watch"].iter().any(|verb| right.ends_with(verb))
+        };
+        assert!(into.is_empty() || !rights.iter().any(writes_history), "{name}: {rights:?}");
     }
     aggregated.sort();
     let wanted = ["redrive-pipeline-editor to edit", "redrive-requester to edit", "redrive-viewer to view"];

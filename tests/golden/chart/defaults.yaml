@@ -30,6 +30,14 @@ rules:
     - update
     - patch
     - approve
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -71,6 +79,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -140,6 +156,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -181,6 +205,14 @@ rules:
     - dlqreplays/status
     verbs:
     - patch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - create
+    - update
   - apiGroups:
     - ""
     resources:
@@ -339,6 +371,14 @@ rules:
     - update
     - patch
     - delete
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -379,6 +419,14 @@ rules:
     resources:
     - retrypipelines
     - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
     verbs:
     - get
     - list
@@ -468,6 +516,22 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: dlqreplays.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+  annotations:
+    helm.sh/resource-policy: keep
+# spec: that of the file
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: replayhistories.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive
     app.kubernetes.io/managed-by: Helm
@@ -720,6 +784,12 @@ rules:
     - create
     - update
     - delete
+  - apiGroups:
+    - ""
+    resources:
+    - serviceaccounts
+    verbs:
+    - get
   - apiGroups:
     - ""
     resources:

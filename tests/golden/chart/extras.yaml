@@ -33,6 +33,14 @@ rules:
     - update
     - patch
     - approve
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -77,6 +85,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -152,6 +168,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -196,6 +220,14 @@ rules:
     - dlqreplays/status
     verbs:
     - patch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - create
+    - update
   - apiGroups:
     - ""
     resources:
@@ -366,6 +398,14 @@ rules:
     - update
     - patch
     - delete
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -412,6 +452,14 @@ rules:
     resources:
     - retrypipelines
     - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
     verbs:
     - get
     - list
@@ -528,6 +576,24 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: dlqreplays.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+    team: messaging
+  annotations:
+    example.com/owner: messaging
+    helm.sh/resource-policy: keep
+# spec: the same
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: replayhistories.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive
     app.kubernetes.io/managed-by: Helm
@@ -815,6 +881,12 @@ rules:
     - create
     - update
     - delete
+  - apiGroups:
+    - ""
+    resources:
+    - serviceaccounts
+    verbs:
+    - get
   - apiGroups:
     - ""
     resources:

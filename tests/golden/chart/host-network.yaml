@@ -92,25 +92,19 @@ spec:
               protocol: TCP
           # Allows up to 60 seconds for the start before the liveness probe applies.
           startupProbe:
-            httpGet:
-              path: /livez
-              port: health
-              host: "127.0.0.1"
+            exec:
+              command: ["/redrive","probe","127.0.0.1:19081","/livez"]
             periodSeconds: 1
             failureThreshold: 60
           livenessProbe:
-            httpGet:
-              path: /livez
-              port: health
-              host: "127.0.0.1"
+            exec:
+              command: ["/redrive","probe","127.0.0.1:19081","/livez"]
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet:
-              path: /readyz
-              port: health
-              host: "127.0.0.1"
+            exec:
+              command: ["/redrive","probe","127.0.0.1:19081","/readyz"]
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

@@ -30,6 +30,14 @@ rules:
     - update
     - patch
     - approve
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -71,6 +79,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -111,6 +127,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -200,6 +224,14 @@ rules:
     - update
     - patch
     - delete
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -244,6 +276,14 @@ rules:
     - get
     - list
     - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -266,6 +306,22 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: dlqreplays.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: replayer
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+  annotations:
+    helm.sh/resource-policy: keep
+# spec: the same
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: replayhistories.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive
     app.kubernetes.io/managed-by: Helm

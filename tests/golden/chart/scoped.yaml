@@ -219,6 +219,14 @@ rules:
     - update
     - patch
     - approve
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -261,6 +269,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -302,6 +318,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -344,6 +368,14 @@ rules:
     - dlqreplays/status
     verbs:
     - patch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - create
+    - update
   - apiGroups:
     - ""
     resources:
@@ -475,6 +507,14 @@ rules:
     - update
     - patch
     - delete
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -516,6 +556,14 @@ rules:
     resources:
     - retrypipelines
     - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
     verbs:
     - get
     - list
@@ -675,6 +723,14 @@ rules:
     - update
     - patch
     - approve
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -717,6 +773,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -758,6 +822,14 @@ rules:
     - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -800,6 +872,14 @@ rules:
     - dlqreplays/status
     verbs:
     - patch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - create
+    - update
   - apiGroups:
     - ""
     resources:
@@ -931,6 +1011,14 @@ rules:
     - update
     - patch
     - delete
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -972,6 +1060,14 @@ rules:
     resources:
     - retrypipelines
     - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
     verbs:
     - get
     - list

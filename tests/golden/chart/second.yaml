@@ -274,6 +274,12 @@ rules:
   - apiGroups:
     - ""
     resources:
+    - serviceaccounts
+    verbs:
+    - get
+  - apiGroups:
+    - ""
+    resources:
     - pods
     - events
     verbs:
@@ -365,6 +371,14 @@ rules:
     - dlqreplays/status
     verbs:
     - patch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - create
+    - update
   - apiGroups:
     - ""
     resources:
@@ -619,6 +633,7 @@ automountServiceAccountToken: false
 # not there: ClusterRoleBinding redrive-replay-worker
 # not there: CustomResourceDefinition causenotesets.redrive.dev
 # not there: CustomResourceDefinition dlqreplays.redrive.dev
+# not there: CustomResourceDefinition replayhistories.redrive.dev
 # not there: CustomResourceDefinition retrypipelines.redrive.dev
 # not there: Deployment redrive/redrive
 # not there: PodDisruptionBudget redrive/redrive

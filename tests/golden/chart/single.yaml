@@ -57,6 +57,14 @@ rules:
     - update
     - patch
     - delete
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -76,6 +84,14 @@ rules:
     resources:
     - retrypipelines
     - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
     verbs:
     - get
     - list

@@ -311,6 +311,14 @@ rules:
     verbs:
     - patch
   - apiGroups:
+    - redrive.dev
+    resources:
+    - replayhistories
+    verbs:
+    - get
+    - create
+    - update
+  - apiGroups:
     - ""
     resources:
     - secrets
@@ -412,6 +420,7 @@ subjects:
 # not there: ClusterRoleBinding redrive-replay-worker
 # not there: CustomResourceDefinition causenotesets.redrive.dev
 # not there: CustomResourceDefinition dlqreplays.redrive.dev
+# not there: CustomResourceDefinition replayhistories.redrive.dev
 # not there: CustomResourceDefinition retrypipelines.redrive.dev
 # not there: ValidatingAdmissionPolicy pipeline-floor.redrive.dev
 # not there: ValidatingAdmissionPolicy pipeline-recovery.redrive.dev

@@ -30,6 +30,20 @@ metadata:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  name: replayhistories.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+# spec: the same
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
   name: retrypipelines.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive

@@ -11,11 +11,14 @@ kind: ClusterRole
 metadata:
   name: redrive-viewer
   labels:
-    # Neither resource contains confidential data: credentials are in Secrets, and message bodies are not stored.
+    # None of these resources contains confidential data: credentials are in Secrets, and message bodies are not stored.
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [redrive.dev]
     resources: [retrypipelines, dlqreplays]
+    verbs: [get, list, watch]
+  - apiGroups: [redrive.dev]
+    resources: [replayhistories]
     verbs: [get, list, watch]
 ---
 # Reads errors, properties and listed headers in the team console. Reads and writes notes, which can quote errors.
@@ -33,6 +36,9 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [causenotesets]
     verbs: [get, list, create, update]
+  - apiGroups: [redrive.dev]
+    resources: [replayhistories]
+    verbs: [get, list, watch]
 ---
 # An inspector who also reads bodies, if the pipeline has allowBody.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -49,6 +55,9 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [causenotesets]
     verbs: [get, list, create, update]
+  - apiGroups: [redrive.dev]
+    resources: [replayhistories]
+    verbs: [get, list, watch]
 ---
 # Uploads an export in the team console, which publishes it after another user's approval. The file can contain any
 # message. The user also needs redrive-body-reader.
@@ -75,6 +84,9 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [dlqreplays]
     verbs: [get, list, watch, create, update, patch, delete]
+  - apiGroups: [redrive.dev]
+    resources: [replayhistories]
+    verbs: [get, list, watch]
 ---
 # Approves replays of other users. To request replays as well, a user also needs redrive-requester.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -88,6 +100,9 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [dlqreplays]
     verbs: [get, list, watch, update, patch, approve]
+  - apiGroups: [redrive.dev]
+    resources: [replayhistories]
+    verbs: [get, list, watch]
 ---
 # Writes pipelines whose replayPolicy is not weaker than the floor of the namespace.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -153,6 +168,10 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [retrypipelines/status, dlqreplays/status]
     verbs: [patch]
+  # No role for users writes the record of finished replays.
+  - apiGroups: [redrive.dev]
+    resources: [replayhistories]
+    verbs: [get, create, update]
   # The operator reads Secrets by the names in its pipelines. It never lists or watches them.
   - apiGroups: [""]
     resources: [secrets]
@@ -217,6 +236,10 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update, delete]
+  # The account of the replay workers owns their Jobs, so that an uninstallation leaves no worker behind.
+  - apiGroups: [""]
+    resources: [serviceaccounts]
+    verbs: [get]
   # The reason why a replay worker doesn't start.
   - apiGroups: [""]
     resources: [pods, events]

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::event::ReturnQuery;
+use super::state::PartPhase;
 use super::state::{PartEnd, PartState};
 use crate::engine::outcome::{Checkpoint, Counts};
 use crate::engine::{DeliveredMessage, PassState};

@@ -24,7 +24,7 @@ use check::{ExpressionPosition, ExpressionProblem};
 
 use crate::framework::FrameworkTable;
 use crate::message::Message;
-use crate::message::body_fields::pointer_names;
+use crate::message::body_fields::{FieldType, pointer_names};
 use crate::payload::Payload;
 
 /// The longest expression, in bytes.
@@ -108,6 +108,12 @@ impl Expression {
             properties: self.uses.properties,
             body: self.uses.bodies > 0 || self.uses.record_key,
         }
+    }
+
+    /// Whether `bodyType` can give this string.
+    #[doc(hidden)]
+    pub fn is_type_name(text: &str) -> bool {
+        FieldType::ALL.iter().any(|kind| kind.name() == text)
     }
 
     /// Whether it is true for a message.

@@ -149,8 +149,7 @@ pub(in super::super) fn current_plan<'a>(
     }
     let is_kept = plan.for_review && !involves_approver(facts, pipeline, plan);
     let settings_hash = || replay.to_settings(pipeline).ok().map(|run| plan::settings_hash(&run));
-    (is_kept || approval::approved_since(replay).is_some() || plan.settings_hash == settings_hash())
-        .then_some(plan)
+    (is_kept || replay.approved_since().is_some() || plan.settings_hash == settings_hash()).then_some(plan)
 }
 
 /// Whether this is a discard whose plan was made by an earlier version, which recorded no fingerprints.

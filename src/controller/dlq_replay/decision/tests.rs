@@ -472,6 +472,12 @@ fn only_the_budget_admits_a_replay_without_admission_policies(#[case] spec: Valu
 #[case(json!({}), NotStarted("no image".to_owned()), "RunWorker Paused: no image")]
 #[case(json!({"spec": {"cancel": true}}), NotStarted(String::new()), "End Cancelled")]
 #[case::only_a_worker_can_count(json!({"spec": {"cancel": true}}), Absent, "RunWorker")]
+#[case(json!({}), WorkerState::Outdated, "ReplaceWorker Running: the worker starts")]
+#[case(json!({}), WorkerState::Silent, "ReplaceWorker Paused: has stopped reporting")]
+#[case(reported(60, false), Working, "RunWorker Running: messages move")]
+#[case(reported(61, false), WorkerState::Stopping, "RunWorker Paused: has stopped reporting")]
+#[case::next_worker_counts(reported(61, true), WorkerState::Silent, "ReplaceWorker")]
+#[case::dead_node(reported(181, true), WorkerState::Stopping, "End Cancelled: no worker has answered")]
 #[case(json!({}), Overdue, "End DeadlineExceeded")]
 #[case(json!({}), Failed("its Job failed".to_owned()), "End Failed: its Job failed")]
 #[case(json!({"status": {"operatorKills": 1}}), Orphaned, "AdoptRun(2)")]
@@ -559,4 +565,35 @@ fn cleaned_up_replay_is_marked_updated_and_deleted_after_its_ttl(
 
 fn no_policies() -> Option<Unverifiable> {
     Some(Unverifiable { why: "no policies".to_owned(), is_enforced_now: false })
+}
+
+/// A replay whose worker last reported this many seconds ago.
+fn reported(seconds: i64, is_cancelled: bool) -> Value {
+    let mut replay = progress(json!({"state": "Running", "heartbeat": ago(seconds)}));
+    replay["status"]["observedGeneration"] = json!(1);
+    replay["spec"] = json!({"cancel": is_cancelled});
+    replay
+}
+
+#[rstest]
+#[case::policies_are_missing(json!({}), false, "Wait AwaitingApproval: until the admission policies")]
+#[case::policies_are_back(json!({}), true, "Reverify")]
+#[case::approved_meanwhile(approval("p1"), true, "End ApprovalUnverifiable")]
+fn waiting_request_survives_a_reinstallation_unless_its_approval_was_unchecked(
+    #[case] spec: Value,
+    #[case] is_enforced_now: bool,
+    #[case] expected: &str,
+) {
+    let replay = json!({"spec": spec, "status": condition("Approved", "False", "AwaitingApproval", 60)});
+    let facts = planned(&replay, &policy(json!({"requireApproval": true})));
+    let unverifiable = Some(Unverifiable { why: "newer policies".to_owned(), is_enforced_now });
+    assert_step(&Facts { unverifiable, ..facts }, expected);
+}
+
+#[rstest]
+#[case(59, "Admit Budget Some(1)")]
+#[case(60, "End PreflightFailed: none of the selected messages can move")]
+fn budget_counts_only_the_messages_that_can_move(#[case] staying: i64, #[case] expected: &str) {
+    let replay = json!({"status": {"plan": {"staying": staying}}});
+    assert_step(&planned(&replay, &policy(json!({"requireApproval": true}))), expected);
 }

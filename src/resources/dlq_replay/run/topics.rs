@@ -38,6 +38,8 @@ impl RetryPipelineSpec {
             return;
         }
         settings.replay_exchange = None;
+        // Only RabbitMQ gets a queue for originals. On Kafka, the dead-letter topic keeps them.
+        settings.edit.take_if(|edit| edit.retention.is_some());
         let broker = self.broker.capabilities().kind;
         settings.audit_headers.retain(|name| !broker.has_error_text_in(name));
         settings.criteria.queues = self.to_queues(checked);

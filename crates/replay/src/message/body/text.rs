@@ -8,10 +8,17 @@ const MAX_NESTING: usize = 8;
 /// The text as it is written, and then after each round of resolving the escapes of JSON. A string occurs in a body if
 /// it occurs in one of these.
 pub(crate) fn readings(bytes: &[u8]) -> Vec<Cow<'_, str>> {
-    let resolve = |text: &Cow<'_, str>| {
-        text.contains('\\').then(|| unescape_json(text)).filter(|resolved| resolved != text).map(Cow::Owned)
-    };
-    std::iter::successors(Some(to_text(bytes)), resolve).take(MAX_NESTING + 1).collect()
+    let mut readings = vec![to_text(bytes)];
+    let mut has_escapes = bytes.contains(&b'\\');
+    while has_escapes
+        && readings.len() <= MAX_NESTING
+        && let Some(text) = readings.last()
+    {
+        // Only JSON inside a string has further escapes, and its quotes are escaped too.
+        has_escapes = text.contains("\\\"");
+        readings.push(unescape_json(text).into());
+    }
+    readings
 }
 
 /// Reads bytes that are not UTF-8 as Latin-1. That also keeps the strings within binary formats.

@@ -78,18 +78,7 @@ fn check_selected(
             words.queue
         ),
     );
-    let max_replays = match names {
-        SettingNames::Fields | SettingNames::Flags => names.name(NamedSetting::MAX_REPLAYS),
-        SettingNames::Form(_) => "the limit of replays".to_owned(),
-    };
-    let remedy = match names {
-        SettingNames::Fields => format!(
-            "raise that limit in a new replay ({}, or \"Replay again\" in the console's form)",
-            NamedSetting::MAX_REPLAYS.flag
-        ),
-        SettingNames::Flags => "raise that limit".to_owned(),
-        SettingNames::Form(_) => "choose \"Replay again\" in the form".to_owned(),
-    };
+    let (max_replays, remedy) = describe_replay_limit(names);
     count(
         FindingCode::TooManyReplays,
         left(KeptReason::TooManyReplays),
@@ -129,6 +118,24 @@ fn check_selected(
             "keep their own time to live, and expire if no consumer takes them in that time: {drop_expiration}, or start the consumers first"
         ),
     );
+}
+
+/// The name of the limit, and how to raise it. The findings of a `DlqReplay` appear in kubectl, commands and the console.
+fn describe_replay_limit(names: SettingNames) -> (String, String) {
+    let setting = NamedSetting::MAX_REPLAYS;
+    match names {
+        SettingNames::Fields => (
+            names.name(setting),
+            format!(
+                "raise that limit in a new replay ({}, or \"Replay again\" in the console's form)",
+                setting.flag
+            ),
+        ),
+        SettingNames::Flags => (names.name(setting), "raise that limit".to_owned()),
+        SettingNames::Form(_) => {
+            ("the limit of replays".to_owned(), "choose \"Replay again\" in the form".to_owned())
+        }
+    }
 }
 
 fn check_compatibility(

@@ -1,0 +1,140 @@
+# Generated from the types in src/resources: UPDATE_CRDS=1 cargo test --test fast crds::
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: replayhistories.redrive.dev
+spec:
+  group: redrive.dev
+  names:
+    kind: ReplayHistory
+    plural: replayhistories
+    singular: replayhistory
+  scope: Namespaced
+  versions:
+  - name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: The finished replays of one pipeline. The operator writes it, and it outlasts the replays and the pipeline.
+        properties:
+          spec:
+            description: The finished replays of the pipeline that has the same name.
+            properties:
+              replays:
+                description: The last 100 replays, the oldest first. Within 1 MiB, also the last 100 in which users have moved messages.
+                items:
+                  description: One replay that has ended.
+                  properties:
+                    approvedBy:
+                      description: The approver, if the operator accepted an approval.
+                      maxLength: 320
+                      type: string
+                    audited:
+                      description: The audit records that the audit stream has confirmed; absent without a stream.
+                      format: int64
+                      type: integer
+                    automatic:
+                      description: Whether the pipeline's recovery rule created it.
+                      type: boolean
+                    cancelledBy:
+                      description: The user who cancelled or rejected it, if that is known.
+                      maxLength: 320
+                      type: string
+                    created:
+                      description: When it was created.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    edit:
+                      description: Whether it edited its messages. The values of the edit are not recorded.
+                      type: boolean
+                    failedAgain:
+                      description: The moved messages that failed again before it ended.
+                      format: int64
+                      type: integer
+                    finished:
+                      description: When it ended.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    from:
+                      description: The queue that it read, as in spec.from.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    justification:
+                      description: The requester's reason.
+                      maxLength: 4096
+                      type: string
+                    message:
+                      description: What happened, in one sentence.
+                      maxLength: 1024
+                      type: string
+                    moved:
+                      description: The messages that it replayed, set aside, quarantined or deleted.
+                      format: int64
+                      type: integer
+                    name:
+                      description: The name of the DlqReplay.
+                      maxLength: 63
+                      type: string
+                    operation:
+                      description: Replay, SetAside or Discard.
+                      enum:
+                      - Replay
+                      - SetAside
+                      - Discard
+                      type: string
+                    requestedBy:
+                      description: The requester.
+                      maxLength: 320
+                      type: string
+                    result:
+                      description: The reason of its condition Succeeded.
+                      maxLength: 64
+                      type: string
+                    select:
+                      description: Its spec.select. Values that may be personal data are hidden, and long lists are replaced by their length.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    selected:
+                      description: The messages that its plan selected. Absent if it had no plan.
+                      format: int64
+                      type: integer
+                    stayed:
+                      description: The selected messages that stayed in the queue.
+                      format: int64
+                      type: integer
+                    to:
+                      description: Its target, as in spec.to.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    uid:
+                      description: Its UID, which tells replays of the same name apart.
+                      maxLength: 64
+                      type: string
+                    uncounted:
+                      description: Further messages that left the queue while a worker was killed or had lost its connection.
+                      format: int64
+                      type: integer
+                  required:
+                  - created
+                  - finished
+                  - from
+                  - justification
+                  - message
+                  - moved
+                  - name
+                  - operation
+                  - result
+                  - to
+                  - uid
+                  type: object
+                maxItems: 200
+                type: array
+                x-kubernetes-list-type: atomic
+            type: object
+        required:
+        - spec
+        title: ReplayHistory
+        type: object
+    served: true
+    storage: true

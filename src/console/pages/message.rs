@@ -103,7 +103,7 @@ fn sections(search: &QueueSearch, index: &MessageIndex, position: usize) -> Mark
             }
             section.card #body { h2 { "Body" } (body(index, details)) }
         }
-        @if let Some(trace) = stack_trace::find(index, details) { section.card { h2 { "Stack trace" } (stack_trace::folded(&mask_secrets(trace))) } }
+        @if let Some(trace) = stack_trace::find(index, details) { section.card { h2 { "Stack trace" } (stack_trace::folded(trace)) } }
         section.card { h2 { @if details.message["sqs"].is_object() { "Attributes" } @else { "Properties and headers" } } (headers(index, details)) }
     }
 }

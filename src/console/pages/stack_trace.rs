@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use maud::{Markup, html};
 use redrive_replay::cause::root_cause_offset;
+use redrive_replay::dead_letter::secrets::mask_secrets;
 
 use super::parts::counted;
 use crate::console::index::{MessageDetails, MessageIndex};
@@ -18,7 +19,9 @@ pub(super) fn find<'a>(index: &MessageIndex, details: &'a MessageDetails) -> Opt
     texts.filter(|text| text.trim().contains('\n')).max_by_key(|text| text.len())
 }
 
+/// Shows the trace without its credentials.
 pub(super) fn folded(trace: &str) -> Markup {
+    let trace = &*mask_secrets(trace);
     let lines: Vec<&str> = trace.lines().collect();
     let open = open_lines(trace);
     let fold = |lines: &[&str], noun| {
@@ -64,5 +67,11 @@ mod tests {
             format!("Traceback (most recent call last):\n{}", "  File \"a.py\", line 1, in f\n".repeat(40));
         let link = "The above exception was the direct cause of the following exception:";
         assert_eq!(open_lines(&format!("{frames}KeyError: 1\n\n{link}\n\n{frames}ValueError: 2")), 33..43);
+    }
+
+    #[test]
+    fn trace_shows_no_password() {
+        let page = folded("Traceback\nOSError: postgres://app:hunter2@db/x").into_string();
+        assert!(page.contains("postgres://app:***@db/x"), "{page}");
     }
 }

@@ -8,13 +8,15 @@ use regex::{Captures, Regex};
 const MASK: &str = "***";
 
 /// Each pattern has one group, which is the secret.
-const SECRETS: [&str; 6] = [
+const SECRETS: [&str; 8] = [
     // A password in a URL can have an unescaped `@` or `/`. Digits before a slash are a port.
-    r"://[^\s/:@]*:([^\s/]+|\d*[^\s\d/?#][^\s@]*)@",
+    r":\\?/\\?/[^\s/:]*:([^\s/]+|\d*[^\s\d/?#][^\s@]*)@",
     r#"(?:password|passwd|pwd)(?:\s*=|\\?["']\s*[:=]>?)\s*\\?"((?:[^"\\\n]|\\[^"\n])+)"#,
     r#"(?:password|passwd|pwd)(?:\s*=|["']\s*[:=]>?)\s*'([^'\n]+)"#,
-    // A value in a connection string can have spaces.
+    // A value in a connection string can have spaces, and between braces also semicolons.
+    r"(?:password|passwd|pwd)\s*=\s*\{([^}\n]+)\}",
     r#"(?:password|passwd|pwd)\s*=([^;=\n"']+);"#,
+    r#";(?:password|passwd|pwd)=([^\s;"'{\\][^;\n"]*)"#,
     r#"(?:password|passwd|pwd)\s*=\s*([^\s;&"'=][^\s;&"']*)"#,
     // A word in lower case, as in "Bearer authentication failed", is no token.
     r"bearer\s+((?-i)[a-zA-Z][a-z]*\.?[A-Z0-9_~+/=-][\w.~+/=-]{3,}|[0-9_~+/-][\w.~+/=-]{5,}|[a-z]{20,})",
@@ -41,6 +43,10 @@ mod tests {
     #[rstest]
     #[case("no route to postgres://shop:Hunter2pass@db:5432/x", "no route to postgres://shop:***@db:5432/x")]
     #[case("redis://:p@ss@cache/0", "redis://:***@cache/0")]
+    #[case("postgres://shop@server:Hunter2@host/db", "postgres://shop@server:***@host/db")]
+    #[case("Server=db;Password=a&b c", "Server=db;Password=***")]
+    #[case(r"https:\/\/shop:abc@db", r"https:\/\/shop:***@db")]
+    #[case("Uid=shop;Pwd={a;b};Server=db", "Uid=shop;Pwd={***};Server=db")]
     #[case("amqp://shop:a/b+c@mq", "amqp://shop:***@mq")]
     #[case("Server=db;Password=correct horse;User=shop", "Server=db;Password=***;User=shop")]
     #[case("GET /login?db_password=abc&user=shop failed", "GET /login?db_password=***&user=shop failed")]

@@ -172,10 +172,17 @@ proptest! {
 #[rstest]
 #[case::latin_1(b"{\"city\": \"K\xf6ln\"}", "body.contains('Köln')", Some(true))]
 #[case::written_escape(br#""K\u00f6ln""#, r"body.contains('Köln') && body.contains('\\u00f6')", Some(true))]
+#[case::size_of_two_readings(
+    br#""K\u00f6ln""#,
+    r"body.contains('Köln') && body.contains('\\u00f6') && size(body) > 15",
+    None
+)]
 #[case::string_in_binary(b"\x0a\x04Bonn\x10\x01", "body.contains('Bonn')", Some(true))]
 #[case::binary(b"\x0a\x04Bonn\x10\x01", "!body.contains('Köln')", None)]
 #[case::field_of_binary(b"\x0a\x04Bonn\x10\x01", "bodyType('/city') != 'string'", None)]
-#[case::type_of_binary(b"\x0a\x04Bonn\x10\x01", "bodyType('') == 'invalid'", Some(true))]
+#[case::type_of_binary(b"\x0a\x04Bonn\x10\x01", "bodyType('') == 'invalid'", None)]
+#[case::type_of_base64(b"eyJjaXR5IjoiQm9ubiJ9", "bodyType('') == 'invalid'", None)]
+#[case::type_of_cut_json(b"{\"city", "bodyType('') == 'invalid'", Some(true))]
 #[case::base64(b"eyJjaXR5IjoiQm9ubiJ9", "!body.contains('Bonn')", None)]
 fn body_without_an_envelope_is_read_as_a_search_reads_it(
     #[case] body: &[u8],

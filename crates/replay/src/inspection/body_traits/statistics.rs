@@ -60,6 +60,7 @@ impl BodyStatistics {
         if let Some(counts) = self.causes.get_mut(cause_id)
             && let Ok(body) = payload.readable_layer(payload.innermost_layer())
             && body.len() <= MAX_DECODED_BYTES
+            && payload.why_text_is_opaque().is_none()
         {
             let mut root = BodyField::of_body(body);
             if payload.is_task() {

@@ -31,9 +31,14 @@ pub(super) fn add_to(
                 "the body has more than 1 MiB, and is not parsed as JSON: use body.contains()".to_owned()
             );
         }
-        // The type of the whole payload is known, even if its content is not.
-        let is_below_root = !names.is_empty() && payload.locate(&names).layer == payload.innermost_layer();
-        if let Some(error) = is_below_root.then(|| payload.why_fields_are_opaque()).flatten() {
+        let why_opaque = match names.is_empty() {
+            true => payload.why_text_is_opaque(),
+            false if payload.locate(&names).layer == payload.innermost_layer() => {
+                payload.why_fields_are_opaque()
+            }
+            false => None,
+        };
+        if let Some(error) = why_opaque {
             return Err(error.to_string());
         }
         let field = payload.field(&names).map_err(|error| error.to_string())?;

@@ -54,6 +54,7 @@ fn to_searched_text<'a>(
     Ok(match readings.iter().find(has_all).filter(|_| !uses.has_computed_text) {
         Some(Cow::Borrowed(_)) => bytes,
         Some(Cow::Owned(reading)) => reading.clone().into_bytes().into(),
+        None if uses.measures_body && readings.len() > 1 => return Err(BodyError::Opaque("partly escaped")),
         None => readings.join("\0").into_bytes().into(),
     })
 }

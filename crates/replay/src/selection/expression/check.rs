@@ -104,6 +104,8 @@ pub(super) struct UsedFields {
     pub(super) body_texts: Vec<String>,
     /// Whether the whole body is searched for a text that is no constant.
     pub(super) has_computed_text: bool,
+    /// Whether it reads the size, the start or the end of the whole body.
+    pub(super) measures_body: bool,
     pub(super) body_variable: bool,
     pub(super) loops: bool,
     /// The number of its syntax nodes. Each is evaluated once, or once per iteration of a loop.
@@ -250,6 +252,8 @@ impl<'a> ExpressionCheck<'a> {
                 call.args.iter().any(|part| !matches!(part.expr, Expr::Literal(_)));
             self.uses.body_texts.extend(call.args.iter().filter_map(literal).map(str::to_owned));
         }
+        self.uses.measures_body |= matches!(name, "size" | "startsWith" | "endsWith")
+            && call.target.as_deref().or(call.args.first()).is_some_and(is_whole_body);
         if name == "matches" {
             self.regex(node, call, in_loop)?;
         }

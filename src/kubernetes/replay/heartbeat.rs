@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 
-use crate::resources::DlqReplay;
+use crate::resources::{DlqReplay, ProgressState, ReplayProgress};
 
 /// The longest time between two writes of a worker, unless its replay is suspended.
 pub(super) const INTERVAL: Duration = Duration::from_secs(20);
@@ -13,9 +13,14 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(20);
 /// The silence after which a worker's last report no longer counts.
 pub(crate) const MAX_SILENCE: Duration = Duration::from_secs(60);
 
-/// Whether a worker may write nothing, because it only waits for a user.
-pub(super) fn may_rest(replay: &DlqReplay) -> bool {
+/// Whether a worker should only wait for a user.
+pub(super) fn is_on_hold(replay: &DlqReplay) -> bool {
     replay.spec.suspend && !replay.spec.cancel
+}
+
+/// Whether a worker may write nothing. Its last report then stays true even if it has died.
+pub(super) fn may_rest(is_on_hold: bool, progress: Option<&ReplayProgress>) -> bool {
+    is_on_hold && progress.is_some_and(|progress| progress.state == Some(ProgressState::Paused))
 }
 
 /// For how long the worker has owed a report: since its last one, or since the last change that it must answer. Workers
@@ -24,7 +29,10 @@ pub(crate) fn silence(replay: &DlqReplay, now: Timestamp) -> Duration {
     let Some(status) = &replay.status else { return Duration::ZERO };
     let heartbeat = status.progress.as_ref().and_then(|progress| progress.heartbeat.as_ref());
     let has_just_changed = status.observed_generation != replay.metadata.generation;
-    if may_rest(replay) || has_just_changed || heartbeat.is_none() && !replay.spec.cancel {
+    if may_rest(is_on_hold(replay), replay.progress())
+        || has_just_changed
+        || heartbeat.is_none() && !replay.spec.cancel
+    {
         return Duration::ZERO;
     }
     let since = heartbeat.max(status.changes.last().map(|change| &change.time));
@@ -37,7 +45,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::resources::{ReplayProgress, Time};
+    use crate::resources::Time;
 
     fn at(second: i64) -> Timestamp {
         Timestamp::from_second(1_800_000_000 + second).unwrap()
@@ -46,7 +54,8 @@ mod tests {
     #[rstest]
     #[case::after_its_report(json!({}), Some(30), 70)]
     #[case::after_a_resumption(json!({}), Some(-900), 100)]
-    #[case::suspended(json!({"suspend": true}), Some(30), 0)]
+    #[case::suspended(json!({"suspend": true, "state": "Paused"}), Some(30), 0)]
+    #[case::suspended_without_an_answer(json!({"suspend": true}), Some(30), 70)]
     #[case::suspended_and_cancelled(json!({"suspend": true, "cancel": true}), Some(-900), 100)]
     #[case::earlier_version(json!({}), None, 0)]
     #[case::earlier_version_cancelled(json!({"cancel": true}), None, 100)]
@@ -57,8 +66,12 @@ mod tests {
     ) {
         spec["pipelineRef"] = json!({"name": "orders"});
         spec["justification"] = json!("the fix is deployed");
-        let progress =
-            ReplayProgress { heartbeat: heartbeat.map(|second| Time(at(second))), ..Default::default() };
+        let state = spec.as_object_mut().unwrap().remove("state").unwrap_or(json!("Running"));
+        let progress = ReplayProgress {
+            heartbeat: heartbeat.map(|second| Time(at(second))),
+            state: serde_json::from_value(state).unwrap(),
+            ..Default::default()
+        };
         let change = json!({"generation": 2, "time": Time(at(0)), "settings": "{}"});
         let replay = json!({
             "metadata": {"generation": 2},

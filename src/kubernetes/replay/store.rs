@@ -36,7 +36,7 @@ pub(super) struct KubernetesStore {
     has_stream: bool,
     /// Locked during each write, so that a heartbeat never replaces newer progress.
     last_write: Mutex<LastWrite>,
-    may_rest: Arc<AtomicBool>,
+    is_on_hold: Arc<AtomicBool>,
 }
 
 struct LastWrite {
@@ -53,8 +53,8 @@ impl KubernetesStore {
     ) -> Self {
         let last_write =
             Mutex::new(LastWrite { progress: replay.progress().cloned(), succeeded: Instant::now() });
-        let may_rest = Arc::new(AtomicBool::new(heartbeat::may_rest(&replay)));
-        Self { client, replay, pipeline, has_stream, last_write, may_rest }
+        let is_on_hold = Arc::new(AtomicBool::new(heartbeat::is_on_hold(&replay)));
+        Self { client, replay, pipeline, has_stream, last_write, is_on_hold }
     }
 
     /// Repeats the last progress whenever it has not changed for a while, until the future is dropped.
@@ -64,7 +64,7 @@ impl KubernetesStore {
             let mut last = self.last_write.lock().await;
             let is_due = last.succeeded.elapsed() + HEARTBEAT_CHECK >= heartbeat::INTERVAL;
             if is_due
-                && !self.may_rest.load(Ordering::Relaxed)
+                && !heartbeat::may_rest(self.is_on_hold.load(Ordering::Relaxed), last.progress.as_ref())
                 && let Err(error) = self.write(&mut last).await
             {
                 tracing::warn!(%error, "the worker can't report");
@@ -74,7 +74,8 @@ impl KubernetesStore {
 
     async fn write(&self, last: &mut LastWrite) -> Result<(), StoreError> {
         let Some(progress) = &mut last.progress else { return Ok(()) };
-        progress.heartbeat = progress.outcome.is_none().then(now);
+        let has_ended = progress.outcome.is_some();
+        progress.heartbeat = (!has_ended).then(now);
         let name = self.replay.name_any();
         let patch = Patch::Apply(json!({
             "apiVersion": "redrive.dev/v1alpha1",
@@ -85,7 +86,11 @@ impl KubernetesStore {
         }));
         let params = PatchParams::apply(MANAGER).force();
         let saved = self.api::<DlqReplay>().patch_status(&name, &params, &patch).await;
-        saved.map_err(|error| StoreError(describe(&error).into()))?;
+        match saved {
+            // After a deletion by force, nothing is left that could take the outcome.
+            Err(kube::Error::Api(status)) if status.is_not_found() && has_ended => {}
+            saved => drop(saved.map_err(|error| StoreError(describe(&error).into()))?),
+        }
         last.succeeded = Instant::now();
         Ok(())
     }
@@ -123,21 +128,21 @@ impl ReplayStore for KubernetesStore {
         let uid = pipeline.as_ref().and_then(|pipeline| pipeline.uid());
         tokio::spawn(follow(self.api(), replay.spec.pipeline_ref.name.clone(), uid, seen_pipeline));
         let changes = stream::unfold(
-            (replays, pipelines, Some(replay.clone()), self.may_rest.clone()),
-            move |(mut replays, mut pipelines, before, may_rest)| async move {
+            (replays, pipelines, Some(replay.clone()), self.is_on_hold.clone()),
+            move |(mut replays, mut pipelines, before, is_on_hold)| async move {
                 tokio::select! {
                     changed = replays.changed() => changed.ok()?,
                     changed = pipelines.changed() => changed.ok()?,
                 }
                 let replay = replays.borrow_and_update().clone();
                 let pipeline = pipelines.borrow_and_update().clone();
-                may_rest.store(replay.as_deref().is_some_and(heartbeat::may_rest), Ordering::Relaxed);
+                is_on_hold.store(replay.as_deref().is_some_and(heartbeat::is_on_hold), Ordering::Relaxed);
                 let test = before.zip(replay.as_ref()).filter(|(before, after)| requests_test(before, after));
                 let next = [
                     Some(directive(replay.as_deref(), pipeline.as_deref(), has_stream)),
                     test.map(|_| Directive::TestNow),
                 ];
-                Some((stream::iter(next.into_iter().flatten()), (replays, pipelines, replay, may_rest)))
+                Some((stream::iter(next.into_iter().flatten()), (replays, pipelines, replay, is_on_hold)))
             },
         );
         let test = has_open_test_request(replay).then_some(Directive::TestNow);

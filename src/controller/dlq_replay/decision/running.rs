@@ -22,8 +22,8 @@ const PAUSED_RECHECK: Duration = Duration::from_secs(30);
 /// the counts of the last checkpoint.
 const GRACE_PERIOD: Duration = Duration::from_secs(20);
 
-/// The silence after which a cancelled replay ends with the counts of its last report. It leaves time to replace a silent
-/// worker by one that can count.
+/// The time after which a cancelled replay ends with the counts of its last report. It is enough to replace a silent worker
+/// by one that can count.
 const CANCELLATION_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Ends a deleted replay. A running worker notices the deletion itself, and first gets time to settle its messages.
@@ -88,7 +88,7 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
     let replay = &facts.replay;
     let ended = |reason, text: &str| ReplayStep::End(ReplayConditionUpdate::ended(reason, text));
     match &facts.worker {
-        _ if replay.spec.cancel && silence(replay, facts.now) > CANCELLATION_TIMEOUT => {
+        _ if is_cancellation_overdue(facts) => {
             let why = "no worker has answered, so the counts are those of the last report";
             ended(ReplayReason::Cancelled, &format!("{}; {why}", replay.cancellation()))
         }
@@ -127,6 +127,15 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
         ),
         WorkerState::Failed(why) => ended(ReplayReason::Failed, why),
     }
+}
+
+/// Heartbeats don't delay this, because a worker that is stuck can still send them.
+fn is_cancellation_overdue(facts: &ReplayFacts) -> bool {
+    let replay = &facts.replay;
+    let status =
+        replay.status.as_ref().filter(|status| status.observed_generation == replay.metadata.generation);
+    let change = status.and_then(|status| status.changes.last());
+    replay.spec.cancel && change.is_some_and(|change| facts.since(&change.time) > CANCELLATION_TIMEOUT)
 }
 
 fn without_report() -> ReplayConditionUpdate {

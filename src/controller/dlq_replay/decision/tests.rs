@@ -477,6 +477,7 @@ fn only_the_budget_admits_a_replay_without_admission_policies(#[case] spec: Valu
 #[case(reported(60, false), Working, "RunWorker Running: messages move")]
 #[case(reported(61, false), WorkerState::Stopping, "RunWorker Paused: has stopped reporting")]
 #[case::next_worker_counts(reported(61, true), WorkerState::Silent, "ReplaceWorker")]
+#[case::stuck_worker(cancelled_with_heartbeats(181), Working, "End Cancelled: no worker has answered")]
 #[case::dead_node(reported(181, true), WorkerState::Stopping, "End Cancelled: no worker has answered")]
 #[case(json!({}), Overdue, "End DeadlineExceeded")]
 #[case(json!({}), Failed("its Job failed".to_owned()), "End Failed: its Job failed")]
@@ -567,10 +568,17 @@ fn no_policies() -> Option<Unverifiable> {
     Some(Unverifiable { why: "no policies".to_owned(), is_enforced_now: false })
 }
 
-/// A replay whose worker last reported this many seconds ago.
+fn cancelled_with_heartbeats(seconds: i64) -> Value {
+    let mut replay = reported(seconds, true);
+    replay["status"]["progress"]["heartbeat"] = json!(ago(1));
+    replay
+}
+
+/// A replay that was changed, and whose worker last reported, this many seconds ago.
 fn reported(seconds: i64, is_cancelled: bool) -> Value {
     let mut replay = progress(json!({"state": "Running", "heartbeat": ago(seconds)}));
     replay["status"]["observedGeneration"] = json!(1);
+    replay["status"]["changes"] = json!([{"generation": 1, "time": ago(seconds), "settings": "{}"}]);
     replay["spec"] = json!({"cancel": is_cancelled});
     replay
 }

@@ -34,7 +34,11 @@ const BACKOFF_LIMIT: i32 = 6;
 const BEYOND_DEADLINE: i64 = 600;
 
 /// How long a pod may take to settle its messages after SIGTERM, in seconds.
-const GRACE: i64 = 30;
+pub(super) const GRACE: i64 = 30;
+
+/// The seconds after which Kubernetes deletes a finished Job with its Secret, if the operator has not, as after a replay was
+/// deleted by force.
+const ABANDONED_AFTER: i64 = 24 * 60 * 60;
 
 /// Names under which no image is published. The owner of the account could supply any binary, so an image of such a
 /// name runs only if it is on the node, unless the pod template sets a pull policy. `redrive.pullPolicy` in the chart
@@ -95,6 +99,7 @@ pub(super) fn manifest(
     let spec = json!({
         "backoffLimit": BACKOFF_LIMIT,
         "activeDeadlineSeconds": i64::try_from(deadline).unwrap_or(i64::MAX).saturating_add(BEYOND_DEADLINE),
+        "ttlSecondsAfterFinished": ABANDONED_AFTER,
         // Prevents two concurrent pods: the second would only wait for the lock.
         "podReplacementPolicy": "Failed",
         "podFailurePolicy": {"rules": [

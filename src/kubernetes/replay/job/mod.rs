@@ -15,6 +15,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt};
 use serde_json::json;
@@ -32,6 +33,9 @@ use crate::resources::{DlqReplay, ProgressState};
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";
 
 const CREATED: &str = "created";
+
+/// The time in which a node that works has ended a deleted pod.
+const MAX_TERMINATION: SignedDuration = SignedDuration::from_secs(3 * manifest::GRACE);
 
 /// Runs workers as Jobs.
 pub(crate) struct Jobs {
@@ -78,7 +82,7 @@ impl Jobs {
             WorkerState::Working => match self.start_problem(&job).await {
                 Some(_) if !self.template.has_created(&job) => WorkerState::Outdated,
                 Some(why) => WorkerState::NotStarted(why),
-                None => self.state_of_pods(replay).await,
+                None => self.state_of_pods(&job, replay).await,
             },
             WorkerState::Failed(why) => match self.last_end(&job).await {
                 Some(end) => WorkerState::Failed(format!("{why}: {end}")),
@@ -119,16 +123,12 @@ impl Jobs {
         Ok(())
     }
 
-    /// Deletes the Job, and returns whether it and its pods are gone.
+    /// Deletes the Job, and returns whether it is gone.
     pub(crate) async fn stop(&self, replay: &DlqReplay) -> Result<bool, JobError> {
         let name = name(replay);
-        match call("Job", "read", self.jobs().get_opt(&name)).await? {
-            None => return Ok(true),
-            Some(job) if job.metadata.deletion_timestamp.is_some() => return Ok(false),
-            Some(_) => {}
-        }
-        // Foreground deletion keeps the Job until its pods have settled their messages.
-        match call("Job", "deleted", self.jobs().delete(&name, &DeleteParams::foreground())).await {
+        let Some(job) = call("Job", "read", self.jobs().get_opt(&name)).await? else { return Ok(true) };
+        let Some(deletion) = deletion(&job, Timestamp::now()) else { return Ok(false) };
+        match call("Job", "deleted", self.jobs().delete(&name, &deletion)).await {
             Err(JobError::Refused { source, .. }) if is(&source, 404) => Ok(true),
             Err(error) => Err(error),
             Ok(_) => Ok(false),
@@ -176,6 +176,13 @@ impl Jobs {
         secret.data = Some(files.chain([(key_of(PLAN_FILE.0, PLAN_FILE.1), plan)]).collect());
         call("Secret", CREATED, self.secrets().create(&PostParams::default(), &secret)).await.map(drop)
     }
+}
+
+/// Foreground deletion keeps the Job until its pods have settled their messages. A pod on a lost node never ends, so it is
+/// later left behind. `None` while the Job waits for its pods.
+fn deletion(job: &Job, now: Timestamp) -> Option<DeleteParams> {
+    let Some(deleted) = &job.metadata.deletion_timestamp else { return Some(DeleteParams::foreground()) };
+    (now.duration_since(deleted.0) > MAX_TERMINATION).then(DeleteParams::background)
 }
 
 /// Every possible file of the connections, with `None` for unused ones, so that a merge patch removes them.
@@ -226,6 +233,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn job_waits_for_its_pods_but_not_for_a_lost_node() {
+        let policy = |deleted: Option<&str>| {
+            let job = serde_json::from_value(json!({"metadata": {"deletionTimestamp": deleted}})).unwrap();
+            json!(deletion(&job, "2027-01-01T00:02:00Z".parse().unwrap()))["propagationPolicy"].clone()
+        };
+        assert_eq!(policy(None), "Foreground");
+        assert_eq!(policy(Some("2027-01-01T00:00:30Z")), json!(null));
+        assert_eq!(policy(Some("2027-01-01T00:00:29Z")), "Background");
+    }
 
     #[test]
     fn failed_job_reports_its_reason() {

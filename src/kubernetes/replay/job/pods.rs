@@ -10,7 +10,7 @@ use kube::{Api, ResourceExt};
 use serde_json::json;
 
 use super::pod_template::CONTAINER;
-use super::{JobError, Jobs, WorkerState, call, is, name};
+use super::{JobError, Jobs, WorkerState, call, is};
 use crate::kubernetes::replay::heartbeat::{MAX_SILENCE, silence};
 use crate::resources::DlqReplay;
 
@@ -63,10 +63,14 @@ impl Jobs {
     }
 
     /// The state of a Job that has not failed, although some of its pods may have.
-    pub(super) async fn state_of_pods(&self, replay: &DlqReplay) -> WorkerState {
-        let pods = self.pods(&name(replay)).await.unwrap_or_else(|error| {
+    pub(super) async fn state_of_pods(&self, job: &Job, replay: &DlqReplay) -> WorkerState {
+        let mut pods = self.pods(&job.name_any()).await.unwrap_or_else(|error| {
             tracing::debug!(%error, "can't read whether replay workers were killed");
             Vec::new()
+        });
+        // An earlier Job of the same name can have left a pod on a lost node.
+        pods.retain(|pod| {
+            pod.owner_references().iter().any(|owner| Some(&owner.uid) == job.metadata.uid.as_ref())
         });
         let kills: Vec<&str> = pods.iter().filter_map(kill_reason).collect();
         match kills.split_last() {

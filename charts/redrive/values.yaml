@@ -22,7 +22,7 @@ global:
 crds:
   # Whether the chart installs and upgrades the CRDs of RetryPipeline, DlqReplay, ReplayHistory and CauseNoteSet. Only one release in a cluster may do so.
   enabled: true
-  # Whether the CRDs, and with them all pipelines, replays and notes, are kept when the release is uninstalled.
+  # Whether the CRDs, and with them all pipelines, replays, histories and notes, are kept when the release is uninstalled.
   keep: true
 
 ## Image

@@ -76,7 +76,7 @@ impl RecordedReplay {
                 |replay| Self { namespace: namespace.clone(), pipeline: pipeline.clone(), replay };
             all.extend(history.spec.replays.into_iter().map(to_recorded));
         }
-        all.sort_by_key(|recorded| recorded.replay.finished.0);
+        all.sort_by_key(|recorded| recorded.replay.time());
         all
     }
 }

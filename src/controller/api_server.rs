@@ -36,6 +36,15 @@ impl WriteError {
     pub(crate) fn is_forbidden(&self) -> bool {
         matches!(self, Self::Refused(error) if matches!(&**error, kube::Error::Api(status) if status.code == 403))
     }
+
+    /// Whether the same write would fail again.
+    pub(crate) fn is_permanent(&self) -> bool {
+        let Self::Refused(error) = self else { return matches!(self, Self::Gone) };
+        match &**error {
+            kube::Error::Api(status) => matches!(status.code, 400 | 403 | 413 | 422),
+            error => matches!(error, kube::Error::SerdeError(_)),
+        }
+    }
 }
 
 /// Runs a write within the concurrency limit, and classifies its error.

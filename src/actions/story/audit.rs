@@ -14,8 +14,8 @@ use crate::actions::list;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{ALL_KEYS, RecordStream};
 use crate::replay_worker::audit::{AuditRecord, stored_records};
-use crate::resources::replay_history::{FinishedReplay, ReplayHistory};
-use crate::resources::{DlqReplay, ReplayOperation};
+use crate::resources::replay_history::{FinishedReplay, ReplayHistory, ReplayHistorySpec};
+use crate::resources::{DlqReplay, ReplayOperation, RetryPipeline};
 
 /// Why a search does not read the audit stream.
 #[derive(Debug, thiserror::Error)]
@@ -93,26 +93,25 @@ impl StorySearch<'_> {
         let Some((cluster, pipeline)) = self.cluster.zip(self.queue.pipeline.as_ref()) else { return };
         let history = cluster.api::<ReplayHistory>().get_opt(&pipeline.name_any()).await;
         let mut collector = collector.lock();
-        let Ok(history) = history else {
-            let gap = (!has_stream).then(|| "the audit records of any deleted DlqReplay".to_owned());
-            return collector.report.not_searched.extend(gap);
-        };
+        // Without a history, replays may have ended before the operator kept one.
+        let history = history.ok().flatten().map(|history| history.spec);
+        if !has_stream && history.as_ref().is_none_or(|history| !has_all_replays(history, pipeline, existing))
+        {
+            collector.report.not_searched.push("the audit records of any deleted DlqReplay".to_owned());
+        }
         let namespace = pipeline.namespace().unwrap_or_default();
         let is_deleted = |recorded: &FinishedReplay| {
             existing.iter().all(|one| one.metadata.uid.as_ref() != Some(&recorded.uid))
         };
         let mut missing = 0;
-        for recorded in history.into_iter().flat_map(|history| history.spec.replays).filter(is_deleted) {
+        for recorded in history.into_iter().flat_map(|history| history.replays).filter(is_deleted) {
             let name = format!("{namespace}/{}", recorded.name);
-            if !self.broker.capabilities().has_ledger {
-                let records = recorded.audited.filter(|_| has_stream).unwrap_or_default();
-                missing += collector.check_records(
-                    name.clone(),
-                    Some(recorded.finished.0),
-                    recorded.removed(),
-                    records,
-                );
-            }
+            let records = recorded.audited.filter(|_| has_stream).unwrap_or_default();
+            let ended = recorded.finished.as_ref().map(|time| time.0);
+            missing += match self.broker.capabilities().has_ledger {
+                true => (recorded.removed() - records).max(0),
+                false => collector.check_records(name.clone(), ended, recorded.removed(), records),
+            };
             let actor = StoryActor {
                 replay: Some(name),
                 requested_by: recorded.requested_by,
@@ -125,8 +124,12 @@ impl StorySearch<'_> {
                 actor,
             );
         }
-        let gap =
-            (missing > 0).then(|| format!("{} of deleted DlqReplays", counted(missing, "audit record")));
+        let gap = (missing > 0).then(|| {
+            format!(
+                "{} of deleted DlqReplays (redrive audit has their summaries)",
+                counted(missing, "audit record")
+            )
+        });
         collector.report.not_searched.extend(gap);
     }
 
@@ -152,6 +155,16 @@ impl StorySearch<'_> {
         }
         matches!(read, Some(Ok(Ok(()))))
     }
+}
+
+/// Whether the history has dropped no replay, and knows each deleted one that the pipeline's status lists.
+fn has_all_replays(history: &ReplayHistorySpec, pipeline: &RetryPipeline, existing: &[DlqReplay]) -> bool {
+    let is_known = |name: &String| {
+        history.replays.iter().any(|one| one.name == *name)
+            || existing.iter().any(|one| one.name_any() == *name)
+    };
+    let mut listed = pipeline.status.iter().flat_map(|status| &status.replays);
+    !history.is_full() && listed.all(|record| is_known(&record.name))
 }
 
 /// Returns how many records are missing, if any. Fails if the time is up.

@@ -102,16 +102,16 @@ impl HistoryRow {
             name: replay.name,
             pipeline,
             created: Some(replay.created),
-            finished: Some(replay.finished),
+            finished: replay.finished,
             requested_by: replay.requested_by,
             approved_by: replay.approved_by,
             justification: Some(replay.justification),
             select: replay.select,
             to: Some(replay.to),
             dry_run: false,
-            result: Some(replay.result),
-            moved: replay.moved,
-            uncounted: replay.uncounted,
+            result: replay.result,
+            moved: replay.moved.unwrap_or_default(),
+            uncounted: if replay.moved.is_some() { replay.uncounted } else { replay.selected },
             deleted: true,
             operation: Some(replay.operation),
             failed_again: replay.failed_again,
@@ -183,7 +183,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                         @if let Some(operation) = row.operation { small { (operation.participle(console.capabilities().words)) } }
                         @if let Some(count @ 1..) = row.failed_again { small { (number(count)) " failed again" } }
                     }
-                    td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " } (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }
+                    td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " } (row.result.map_or_else(|| badge("plain", if row.deleted { "Unknown" } else { "New" }), phase_badge)) }
                 } } }
             } }
             @if rows.len() > MAX_SHOWN { p.muted { "The downloads have all " (number(rows.len())) " replays." } }

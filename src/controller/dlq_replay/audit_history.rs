@@ -1,4 +1,4 @@
-//! Records each finished replay in its pipeline's `ReplayHistory`, and in the operator's log.
+//! Records each replay in its pipeline's `ReplayHistory`, and in the operator's log.
 
 use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt};
@@ -8,8 +8,21 @@ use crate::controller::api_server::{WriteError, written};
 use crate::resources::replay_history::{FinishedReplay, ReplayHistory};
 use crate::resources::{DlqReplay, RetryPipeline};
 
-/// Idempotent. The CRDs and roles of earlier versions permit only the entry in the log.
-pub(super) async fn remember(
+/// Records the request of a user before it moves anything. Idempotent.
+pub(super) async fn remember_start(
+    client: &Client,
+    admitted: &DlqReplay,
+    pipeline: Option<&RetryPipeline>,
+) -> Result<(), WriteError> {
+    let record = FinishedReplay::at_start(admitted, pipeline);
+    if !admitted.is_automatic() && is_new(add(client, admitted, record.clone()).await)? {
+        log(admitted, &record, "the audit record of a replay that starts");
+    }
+    Ok(())
+}
+
+/// Idempotent.
+pub(super) async fn remember_end(
     client: &Client,
     replay: &DlqReplay,
     pipeline: Option<&RetryPipeline>,
@@ -17,22 +30,28 @@ pub(super) async fn remember(
     let Some(record) = FinishedReplay::of(replay, pipeline) else { return Ok(()) };
     // A mistyped name of a pipeline must not leave an object behind.
     let has_pipeline = pipeline.is_some() || replay.plan().is_some();
-    let is_new = match has_pipeline {
-        true => add(client, replay, record.clone()).await,
-        false => Ok(true),
-    };
-    match is_new {
-        Ok(false) => return Ok(()),
-        Ok(true) => {}
-        Err(error) if error.is_forbidden() || matches!(error, WriteError::Gone) => {
-            tracing::warn!(%error, "the operator can't write a ReplayHistory: apply the CRDs and roles of this version");
-        }
-        Err(error) => return Err(error),
+    if !has_pipeline || is_new(add(client, replay, record.clone()).await)? {
+        log(replay, &record, "the audit record of a finished replay");
     }
+    Ok(())
+}
+
+/// A history that can't be written, as with the CRDs and roles of earlier versions, must not block its pipeline. The log
+/// then has the only record.
+fn is_new(added: Result<bool, WriteError>) -> Result<bool, WriteError> {
+    match added {
+        Err(error) if error.is_permanent() => {
+            tracing::warn!(%error, "the operator can't write a ReplayHistory: apply the CRDs and roles of this version");
+            Ok(true)
+        }
+        added => added,
+    }
+}
+
+fn log(replay: &DlqReplay, record: &FinishedReplay, message: &str) {
     let namespace = replay.namespace();
     let pipeline = &replay.spec.pipeline_ref.name;
-    tracing::info!(namespace, pipeline, record = %json!(record), "the audit record of a finished replay");
-    Ok(())
+    tracing::info!(namespace, pipeline, record = %json!(record), "{message}");
 }
 
 /// Returns whether the record is new. A concurrent write is a conflict, after which the replay is reconciled again.

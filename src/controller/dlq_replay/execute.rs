@@ -67,7 +67,7 @@ pub(super) async fn execute(
                 ReplayConditionUpdate::waiting(ReplayReason::AwaitingApproval, "an approval is required");
             save(replay, &update, context, |status| status.reverified = Some(now())).await?;
         }
-        ReplayStep::Admit(allowance) => admit(replay, allowance, context, words).await?,
+        ReplayStep::Admit(allowance) => admit(allowance, facts, context).await?,
         ReplayStep::MarkAsRun => drop(finalizer::mark_as_run(client, replay).await?),
         ReplayStep::RunWorker(update) => return run_worker(&update, facts, context).await,
         ReplayStep::AdoptRun(kills) => adopt_run(Some(kills), facts, context).await?,
@@ -87,6 +87,7 @@ pub(super) async fn execute(
         ReplayStep::CleanUp { record, has_run } => return clean_up(record, has_run, facts, context).await,
         ReplayStep::KeepPlan(record, recheck) => {
             write_records(record, true, facts, context).await?;
+            audit_history::remember_end(client, replay, facts.pipeline.as_ref()).await?;
             replays.claims.release(replay);
             return Ok(recheck);
         }
@@ -132,15 +133,13 @@ async fn save_plan(
     Ok(())
 }
 
-async fn admit(
-    replay: &DlqReplay,
-    allowance: Allowance,
-    context: &Context,
-    words: BrokerWords,
-) -> Result<(), WriteError> {
-    let marked = finalizer::mark_as_run(&context.client, replay).await?;
+async fn admit(allowance: Allowance, facts: &ReplayFacts<'_>, context: &Context) -> Result<(), WriteError> {
+    let marked = finalizer::mark_as_run(&context.client, &facts.replay).await?;
     let admission = Admission { by: allowance.by, max_messages: allowance.max_messages, time: now() };
-    let update = allowance.shown_in(ReplayConditionUpdate::starting(), words);
+    let mut admitted = marked.clone();
+    admitted.status.get_or_insert_default().admission = Some(admission.clone());
+    audit_history::remember_start(&context.client, &admitted, facts.pipeline.as_ref()).await?;
+    let update = allowance.shown_in(ReplayConditionUpdate::starting(), facts.capabilities().words);
     save(&marked, &update, context, |status| status.admission = Some(admission)).await
 }
 
@@ -192,7 +191,7 @@ async fn adopt_run(kills: Option<i64>, facts: &ReplayFacts<'_>, context: &Contex
     Ok(())
 }
 
-/// Writes what must outlast a replay that has ended. Idempotent.
+/// Writes what keeps a replay that has ended from running again, and charges its pipeline's budget. Idempotent.
 async fn write_records(
     record: Option<ReplayRecord>,
     has_run: bool,
@@ -207,7 +206,7 @@ async fn write_records(
     if has_run {
         finished_replays::remember(replay, facts.pipeline.as_ref(), context).await?;
     }
-    audit_history::remember(&context.client, replay, facts.pipeline.as_ref()).await
+    Ok(())
 }
 
 async fn clean_up(
@@ -222,6 +221,7 @@ async fn clean_up(
     if replay.admission().is_some() && !replays.workers.stop(replay).await? {
         return Ok(WHILE_STOPPING);
     }
+    audit_history::remember_end(&context.client, replay, facts.pipeline.as_ref()).await?;
     if !replay.spec.dry_run && replay.status.as_ref().is_some_and(|status| status.accepted.is_some()) {
         replays.stored_plans.delete(replay).await?;
     }

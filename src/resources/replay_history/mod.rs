@@ -7,12 +7,13 @@ mod recorded_selection;
 #[cfg(test)]
 mod tests;
 
+use k8s_openapi::jiff::Timestamp;
 use kube::{CustomResource, ResourceExt};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::conditions::ReplayReason;
+use super::conditions::{ReplayReason, now};
 use super::{DlqReplay, ReplayOperation, RetryPipeline, Time, is_false, schema};
 
 /// How many of the last replays are kept, and in addition, how many of those in which users have moved messages.
@@ -43,7 +44,7 @@ pub(crate) struct ReplayHistorySpec {
     pub(crate) replays: Vec<FinishedReplay>,
 }
 
-/// One replay that has ended.
+/// One replay. That of a user is also recorded when it starts, because its finalizer can be removed before it ends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct FinishedReplay {
@@ -56,9 +57,10 @@ pub(crate) struct FinishedReplay {
     /// When it was created.
     #[schemars(schema_with = "schema::moment")]
     pub(crate) created: Time,
-    /// When it ended.
+    /// When it ended. Absent while it runs, or if it was deleted by force.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
-    pub(crate) finished: Time,
+    pub(crate) finished: Option<Time>,
     /// Replay, SetAside or Discard.
     pub(crate) operation: ReplayOperation,
     /// Whether it edited its messages. The values of the edit are not recorded.
@@ -93,8 +95,9 @@ pub(crate) struct FinishedReplay {
     #[schemars(schema_with = "schema::arguments")]
     pub(crate) select: Option<Value>,
     /// The reason of its condition Succeeded.
-    #[schemars(with = "String", length(max = 64))]
-    pub(crate) result: ReplayReason,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>", length(max = 64))]
+    pub(crate) result: Option<ReplayReason>,
     /// What happened, in one sentence.
     #[schemars(length(max = MAX_MESSAGE_BYTES))]
     pub(crate) message: String,
@@ -102,7 +105,8 @@ pub(crate) struct FinishedReplay {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) selected: Option<i64>,
     /// The messages that it replayed, set aside, quarantined or deleted.
-    pub(crate) moved: i64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) moved: Option<i64>,
     /// Further messages that left the queue while a worker was killed or had lost its connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) uncounted: Option<i64>,
@@ -121,15 +125,31 @@ impl FinishedReplay {
     /// `None` for a dry run, and for a replay that has not ended.
     pub(crate) fn of(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Option<Self> {
         let summary = replay.summary().filter(|_| !replay.spec.dry_run)?;
+        Some(Self {
+            finished: Some(summary.finished.clone()),
+            result: Some(summary.result),
+            // Further lines quote an invalid expression.
+            message: fit(summary.message.lines().next().unwrap_or_default(), MAX_MESSAGE_BYTES),
+            moved: Some(summary.replayed + summary.quarantined.unwrap_or_default()),
+            uncounted: summary.uncounted,
+            stayed: summary.stayed,
+            failed_again: summary.returned,
+            audited: summary.audited,
+            ..Self::at_start(replay, pipeline)
+        })
+    }
+
+    /// The request alone, without a result.
+    pub(crate) fn at_start(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Self {
         let spec = &replay.spec;
         let user = |name: &String| fit(name, MAX_USER_BYTES);
         let policy = pipeline.and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
         let audit_headers = policy.map(|policy| policy.audit_headers.as_slice()).unwrap_or_default();
-        Some(Self {
+        Self {
             name: replay.name_any(),
             uid: replay.uid().unwrap_or_default(),
-            created: replay.creation_timestamp().unwrap_or_else(|| summary.finished.clone()),
-            finished: summary.finished.clone(),
+            created: replay.creation_timestamp().unwrap_or_else(now),
+            finished: None,
             operation: spec.operation(),
             is_edit: spec.edit().is_some(),
             is_automatic: replay.is_automatic(),
@@ -140,21 +160,25 @@ impl FinishedReplay {
             from: json!(spec.from()),
             to: json!(spec.to()),
             select: spec.select.as_ref().map(|select| recorded_selection::of(select, audit_headers)),
-            result: summary.result,
-            // Further lines quote an invalid expression.
-            message: fit(summary.message.lines().next().unwrap_or_default(), MAX_MESSAGE_BYTES),
+            result: None,
+            message: "the replay has started, and its end is not recorded".to_owned(),
             selected: replay.plan().map(|plan| plan.matching),
-            moved: summary.replayed + summary.quarantined.unwrap_or_default(),
-            uncounted: summary.uncounted,
-            stayed: summary.stayed,
-            failed_again: summary.returned,
-            audited: summary.audited,
-        })
+            moved: None,
+            uncounted: None,
+            stayed: None,
+            failed_again: None,
+            audited: None,
+        }
     }
 
     /// The messages that have left their queue, or may have.
     pub(crate) fn removed(&self) -> i64 {
-        self.moved + self.uncounted.unwrap_or_default()
+        self.moved.or(self.selected).unwrap_or_default() + self.uncounted.unwrap_or_default()
+    }
+
+    /// The last time that is recorded.
+    pub(crate) fn time(&self) -> Timestamp {
+        self.finished.as_ref().unwrap_or(&self.created).0
     }
 
     /// Recovery, and requests that move nothing, must not displace these.
@@ -164,12 +188,23 @@ impl FinishedReplay {
 }
 
 impl ReplayHistorySpec {
-    /// Adds a replay, and drops the oldest ones. Returns false if it has that replay already.
+    /// Whether it may have dropped replays.
+    pub(crate) fn is_full(&self) -> bool {
+        self.replays.len() >= KEPT_REPLAYS
+    }
+
+    /// Adds a replay or its end, and drops the oldest replays. Returns whether the history has changed.
     pub(crate) fn add(&mut self, replay: FinishedReplay) -> bool {
-        if self.replays.iter().any(|known| known.uid == replay.uid) {
+        let is_same = |known: &FinishedReplay| known.uid == replay.uid;
+        if self.replays.iter().any(|known| is_same(known) && (known.finished.is_some() || *known == replay)) {
             return false;
         }
-        self.replays.push(replay);
+        self.replays.retain(|known| !is_same(known));
+        let uid = replay.uid.clone();
+        // A rejected request is offered again for as long as it exists, even after it was dropped.
+        let is_later = |known: &FinishedReplay| replay.finished.is_some() && known.time() > replay.time();
+        let place = self.replays.iter().position(is_later).unwrap_or(self.replays.len());
+        self.replays.insert(place, replay);
         let (mut newer, mut moves, mut bytes) = (0, 0, 0);
         self.replays.reverse();
         self.replays.retain(|replay| {
@@ -180,7 +215,7 @@ impl ReplayHistorySpec {
             is_kept && bytes <= MAX_BYTES
         });
         self.replays.reverse();
-        true
+        self.replays.iter().any(|known| known.uid == uid)
     }
 }
 

@@ -35,12 +35,13 @@ pub(super) fn of(select: &Selection, audit_headers: &[String]) -> Value {
 
 /// Keeps the names and paths of an expression that reads headers or bodies.
 fn hide_values(source: String) -> String {
-    /// A string or a number, with any text before or after it that makes it a name.
+    /// A comment, a string or a number, with any text before or after it that makes it a name.
     static LITERAL: LazyLock<Regex> = LazyLock::new(|| {
         let raw = r#"\b(?i:b?r)(?:""".*?"""|'''.*?'''|"[^"]*"|'[^']*')"#;
         let string = r#""""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'"#;
+        let before = r"(?<before>\b(?:headers\[|body\[|bodyType\(|bodyString\())";
         let pattern = format!(
-            r"(?s)(?<before>\w\[|bodyType\(|bodyString\()?(?:{raw}|{string}|\b\d[\w.]*)(?<after>\s+in\s+headers\b)?"
+            r"(?s)(?<index>\w\[\d\d?\])|//[^\n]*|{before}?(?:{raw}|{string}|\b\d[\w.]*)(?<after>\s+in\s+headers\b)?"
         );
         Regex::new(&pattern).expect("the pattern of literals is valid")
     });
@@ -50,7 +51,7 @@ fn hide_values(source: String) -> String {
     }
     let replace = |found: &Captures<'_>| {
         let is_type = Expression::is_type_name(found[0].trim_matches(['"', '\'']));
-        let is_name = found.name("before").or(found.name("after")).is_some();
+        let is_name = ["index", "before", "after"].iter().any(|group| found.name(group).is_some());
         if is_type || is_name { found[0].to_owned() } else { HIDDEN.to_owned() }
     };
     LITERAL.replace_all(&source, replace).into_owned()

@@ -28,6 +28,26 @@ fn requests_that_move_nothing_do_not_displace_a_discard() {
 }
 
 #[test]
+fn end_replaces_the_start_and_is_never_replaced() {
+    let end = finished(1, 5, json!({}));
+    let start =
+        FinishedReplay { finished: None, result: None, moved: None, selected: Some(7), ..end.clone() };
+    let mut history = ReplayHistorySpec::default();
+    let changes = [&start, &start, &end, &start].map(|entry| history.add(entry.clone()));
+    assert_eq!((changes, history.replays), ([true, false, true, false], vec![end]));
+    assert_eq!(start.removed(), 7, "all selected messages may have moved");
+}
+
+#[test]
+fn dropped_replay_does_not_return() {
+    let old = FinishedReplay { finished: Some(Time(Timestamp::UNIX_EPOCH)), ..finished(0, 0, json!({})) };
+    let mut history =
+        ReplayHistorySpec { replays: (1..=100).map(|number| finished(number, 0, json!({}))).collect() };
+    assert!(!history.add(old));
+    assert_eq!(numbers(&history), Vec::from_iter(1..=100));
+}
+
+#[test]
 fn last_hundred_of_the_largest_replays_fit() {
     let long = |length| "&".repeat(length);
     let spec = json!({
@@ -43,7 +63,7 @@ fn last_hundred_of_the_largest_replays_fit() {
     assert!(KEPT_REPLAYS * stored_size(&json!(largest)) <= MAX_BYTES);
 
     let mut history = ReplayHistorySpec { replays: vec![largest.clone(); KEPT_REPLAYS] };
-    let unmoved = FinishedReplay { moved: 0, ..largest };
+    let unmoved = FinishedReplay { moved: Some(0), ..largest };
     history.replays.extend(vec![unmoved.clone(); KEPT_REPLAYS]);
     history.add(FinishedReplay { uid: "1".to_owned(), ..unmoved });
     assert!(history.replays.len() >= KEPT_REPLAYS && stored_size(&json!(history.replays)) <= MAX_BYTES + 200);
@@ -61,6 +81,11 @@ fn last_hundred_of_the_largest_replays_fit() {
 )]
 #[case(r#"body.contains(r"a\") || body.contains("""b"c""")"#, "body.contains(…) || body.contains(…)")]
 #[case(r#"properties.appId == "shop""#, r#"properties.appId == "shop""#)]
+#[case(
+    r#"body.user in["ann"] && body.users["ann"] == body["to-user"]"#,
+    r#"body.user in[…] && body.users[…] == body["to-user"]"#
+)]
+#[case("has(body.iban) // for ann", "has(body.iban) …")]
 #[case("body.email == 'ann", "…")]
 fn expression_is_recorded_without_the_values_of_bodies_and_headers(
     #[case] source: &str,

@@ -214,8 +214,7 @@ pub enum TargetKind {
 /// Whether a replay needs a durable audit record of each moved message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum AuditLevel {
-    /// Without an audit stream the records are only in the replay worker's log, which is deleted with
-    /// its pod.
+    /// Without an audit stream the records of messages are deleted with the DlqReplay.
     #[default]
     BestEffort,
     /// Without a durable record nothing moves.

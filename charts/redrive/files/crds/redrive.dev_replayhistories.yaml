@@ -22,7 +22,7 @@ spec:
               replays:
                 description: The last 100 replays, the oldest first. Within 1 MiB, also the last 100 in which users have moved messages.
                 items:
-                  description: One replay that has ended.
+                  description: One replay. That of a user is also recorded when it starts, because its finalizer can be removed before it ends.
                   properties:
                     approvedBy:
                       description: The approver, if the operator accepted an approval.
@@ -52,7 +52,7 @@ spec:
                       format: int64
                       type: integer
                     finished:
-                      description: When it ended.
+                      description: When it ended. Absent while it runs, or if it was deleted by force.
                       format: date-time
                       maxLength: 64
                       type: string
@@ -117,14 +117,11 @@ spec:
                       type: integer
                   required:
                   - created
-                  - finished
                   - from
                   - justification
                   - message
-                  - moved
                   - name
                   - operation
-                  - result
                   - to
                   - uid
                   type: object

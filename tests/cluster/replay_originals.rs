@@ -97,6 +97,10 @@ async fn own_queue_keeps_originals_for_their_retention_even_under_a_dead_letter_
     let definition = json!({"dead-letter-exchange": "", "dead-letter-routing-key": DLQ});
     let to_dlq = json!({"pattern": "originals$", "apply-to": "queues", "definition": definition});
     world.broker.put(&["policies", &world.vhost, "catch-all"], to_dlq).await;
+    world.replay("dry", json!({"dryRun": true})).await;
+    let findings = json!(world.until_phase("dry", "Completed").await.status)["plan"]["findings"].to_string();
+    assert!(!findings.contains("Error"), "{findings}");
+    assert!(!world.broker.get(&["queues", &world.vhost]).await.to_string().contains(".originals"));
     world.replay("short", json!({"select": {"limit": 1}, "guard": {"waitForReturns": "0s"}})).await;
     world.until_phase("short", "Completed").await;
     world
@@ -129,7 +133,7 @@ async fn record_of_a_discard_without_a_copy_outlasts_the_replay_and_its_pipeline
     assert!(warning.contains("CauseNotFound") && warning.contains("no error recorded, 3"), "{warning}");
 
     world
-        .replay("r", json!({"to": {"discard": {}}, "requestedBy": "requester", "ttlAfterFinished": "0s"}))
+        .replay("r", json!({"to": {"discard": {}}, "requestedBy": "requester", "ttlAfterFinished": "1s"}))
         .await;
     let findings =
         json!(world.until_phase("r", "AwaitingApproval").await.status)["plan"]["findings"].to_string();
@@ -148,5 +152,22 @@ async fn record_of_a_discard_without_a_copy_outlasts_the_replay_and_its_pipeline
         json!(["requester", "approver@example.com", "the fix is deployed", 3, "Completed"])
     );
     assert_eq!(run(&["audit", "-n", &world.namespace], &[]).await.1.lines().count(), 2);
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn request_is_recorded_before_it_moves_anything() {
+    let world = world_with_originals("ro-forced", 3).await;
+    world.broker.fill(&world.vhost, ORIGINALS, 3).await;
+    world.replay("r", json!({"to": {"discard": {}}, "requestedBy": "requester"})).await;
+    world.until_phase("r", "AwaitingApproval").await;
+    world.approve("r", 3).await;
+    world.until_phase("r", "Paused").await;
+
+    let (code, summary, error) = run(&["audit", "-n", &world.namespace], &[]).await;
+    assert_eq!(code, 0, "{error}");
+    let summary: serde_json::Value = serde_json::from_str(&summary).unwrap();
+    let fields = ["requestedBy", "approvedBy", "selected", "moved", "result"].map(|name| &summary[name]);
+    assert_eq!(json!(fields), json!(["requester", "approver@example.com", 3, null, null]));
     world.leave().await;
 }

@@ -181,3 +181,10 @@ base: pipeline
 manifest: {spec: {frameworkHeaders: {errorType: error, partition: part}}}
 refused:
   - "spec: frameworkHeaders.partition applies only to Kafka: leave it out"
+---
+case: on Kafka, a retention of originals
+base: kafka
+manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
+refused:
+  - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
+  - "spec: replayPolicy.originalsRetention does not apply to Kafka: leave it out"

@@ -178,3 +178,10 @@ updates:
   - {spec: {source: {queue: null}}}
 refused:
   - "spec: source.queue is missing: name the work queue in source.queue.name"
+---
+case: on NATS, a retention of originals
+base: nats
+manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
+refused:
+  - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
+  - "spec: replayPolicy.originalsRetention does not apply to NATS: leave it out"

@@ -177,3 +177,10 @@ refused:
   - "spec: deleteAdopted does not apply to SQS: leave it out"
   - "spec: mergePolicy does not apply to SQS: leave it out"
   - "spec: settings does not apply to SQS: leave it out"
+---
+case: on SQS, a retention of originals
+base: sqs
+manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
+refused:
+  - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
+  - "spec: replayPolicy.originalsRetention does not apply to SQS: leave it out"

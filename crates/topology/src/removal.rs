@@ -55,7 +55,12 @@ impl Removal<'_> {
     /// It is in no inventory, because the first replay declares it. A pipeline that has declared nothing, such as one in
     /// a conflict, does not own it.
     fn originals_queue(&self) -> Option<&str> {
-        let (name, _) = self.observed.queues.get_key_value(&names::originals_queue(self.source))?;
+        let (name, queue) = self.observed.queues.get_key_value(&names::originals_queue(self.source))?;
+        // A user's queue of the same name lacks this argument.
+        queue
+            .arguments
+            .get("x-dead-letter-exchange")
+            .filter(|exchange| **exchange == name.as_str().into())?;
         let is_declared = |record: &ObjectRecord| record.state != RecordState::Intended;
         (self.inventory.values().any(is_declared) && !self.is_taken_over()).then_some(name)
     }

@@ -61,7 +61,9 @@ pub(super) async fn make_plan(
     }
     let broker = resolve::broker(pipeline, context, failed_before).await;
     let broker = broker.map_err(|error| failure(error.to_string(), true))?;
-    originals::declare_queue(&run, pipeline, context).await?;
+    if !replay.spec.dry_run {
+        originals::declare_queue(&run, pipeline, context).await?;
+    }
     let mut may_repeat = true;
     let read = async {
         let queue = match locked {

@@ -124,6 +124,15 @@ impl<'a> ObjectCheck<'a> {
         let is_own = self.settings.edit.as_ref().is_some_and(|edit| edit.uses_parking_lot);
         self.reader.originals_queue_problem(queue, is_own).await
     }
+
+    /// The operator declares Redrive's own queue, but not for a dry run.
+    async fn planned_originals_problem(&self) -> Result<Option<&'static str>, BrokerError> {
+        let is_declared = self.settings.edit.as_ref().is_some_and(|edit| edit.retention.is_some());
+        Ok(self
+            .originals_problem()
+            .await?
+            .filter(|why| !is_declared || *why != PreflightReader::MISSING_QUEUE))
+    }
 }
 
 impl PlanCheck for ObjectCheck<'_> {
@@ -159,7 +168,7 @@ impl PlanCheck for ObjectCheck<'_> {
             }
             Ok(PlanFindings {
                 hashed: self.object_findings(exits),
-                originals_problem: self.originals_problem().await?,
+                originals_problem: self.planned_originals_problem().await?,
                 routing_key_problem: self.routing_key_problem.clone(),
             })
         })

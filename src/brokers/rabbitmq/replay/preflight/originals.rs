@@ -13,6 +13,9 @@ const TEMPORARY: &str =
     "is temporary or a stream: use a durable classic or quorum queue that does not expire";
 
 impl PreflightReader<'_> {
+    pub(crate) const MISSING_QUEUE: &'static str =
+        "does not exist: declare it, as a replay creates no queues";
+
     /// Why the queue can't keep the originals, with the remedy. The string follows the words "the queue".
     pub(crate) async fn originals_queue_problem(
         &self,
@@ -22,7 +25,7 @@ impl PreflightReader<'_> {
         let names = ObjectNames { queues: [name.to_owned()].into(), ..ObjectNames::default() };
         let observed = self.management.read_objects(self.vhost, &names).await?;
         let Some(queue) = observed.queues.get(name) else {
-            return Ok(Some("does not exist: declare it, as a replay creates no queues"));
+            return Ok(Some(Self::MISSING_QUEUE));
         };
         let has_owner =
             observed.bindings_to(&Destination::Queue(name.to_owned())).any(|one| owner_of(one).is_some());

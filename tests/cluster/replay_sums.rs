@@ -144,3 +144,18 @@ async fn messages_of_a_deleted_dlq_are_counted_as_disappeared() {
     assert_eq!(summary.stayed, Some(0), "{summary:?}");
     world.leave().await;
 }
+
+#[tokio::test]
+async fn approval_of_all_movable_messages_does_not_hide_those_that_stay() {
+    let world = World::with_dead_letters("rs-staying", json!({"requireApproval": true}), 3).await;
+    let amqp = Wire::open(&world).await;
+    let mut headers = lapin::types::FieldTable::default();
+    headers.insert("x-redrive-replay-count".into(), 3_i64.into());
+    amqp.publish("", DLQ, vec![lapin::BasicProperties::default().with_headers(headers)]).await;
+    world.replay("r", json!({"guard": {"waitForReturns": "0s"}})).await;
+    world.until_phase("r", "AwaitingApproval").await;
+    world.approve("r", 3).await;
+    assert_eq!(moved(&world.until_phase("r", "CompletedWithFailures").await), 3);
+    amqp.close().await;
+    world.leave().await;
+}

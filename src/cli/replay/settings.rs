@@ -186,7 +186,10 @@ fn messages(spec: &DlqReplaySpec, capabilities: Capabilities) -> Vec<String> {
         format!("may be lost if {exit}")
     }));
     let max_replays = spec.max_replays_per_message.filter(|_| spec.operation() == ReplayOperation::Replay);
-    parts.extend(max_replays.map(|times| format!("are replayed at most {times} times")));
+    parts.extend(max_replays.map(|times| match times {
+        1 => "are replayed at most once".to_owned(),
+        times => format!("are replayed at most {times} times"),
+    }));
     parts.extend(
         spec.idempotency
             .as_ref()

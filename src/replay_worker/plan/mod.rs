@@ -148,8 +148,8 @@ pub(crate) async fn complete_plan(
     let counts = counted.as_ref().map(|counted| counted.counter.counts());
     let outgoing = counted.as_ref().map(|counted| counted.counter.outgoing().clone()).unwrap_or_default();
     let mut found = check.findings(counts.as_ref(), &outgoing).await?;
-    let failing =
-        counts.as_ref().and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made, words));
+    let movable = counts.as_ref().filter(|_| counted.as_ref().is_some_and(|all| all.counter.movable() > 0));
+    let failing = movable.and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made, words));
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
     found.hashed.extend(counted.iter().flat_map(|counted| check_selection(&counted.counter, run, *ready)));

@@ -142,6 +142,10 @@ pub(in crate::replay_worker) fn at_end(
     }
     let is_plain = progress.gone() == progress.replayed
         && progress.stayed_because.iter().all(|stayed| stayed.reason == StayReason::AboveLimit);
+    // An approval or a budget covers only the movable messages, so the run can reach its limit before it meets the others.
+    let is_partly_movable =
+        plan.shown.movable() < plan.shown.matching && plan.total() >= plan.shown.movable();
+    let has_failures = has_failures || is_partly_movable && progress.moved() < plan.shown.matching;
     let reached =
         match has_failures || shortfall > 0 || progress.uncounted.and(progress.disappeared).is_some() {
             true => outcome(ReplayReason::CompletedWithFailures, &counts(plan, progress)),

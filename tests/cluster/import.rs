@@ -235,7 +235,7 @@ async fn import_of_one_queue_reads_statistics_only_for_its_related_queues() {
     });
     let (related, lists): (Vec<_>, Vec<_>) = counted.iter().partition(|path| path.contains("/orders"));
     assert_eq!(related.len(), 3 * 6, "{counted:#?}");
-    assert!(matches!(lists[..], [totals] if totals.contains("disable_stats")), "{counted:#?}");
+    assert!(lists.is_empty(), "classic queues need no list: {counted:#?}");
     world.leave().await;
 }
 

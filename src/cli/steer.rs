@@ -46,6 +46,7 @@ fn describe_effect(replay: &DlqReplay, action: ReplayAction, words: BrokerWords)
     };
     let when = format!("when the messages in flight are {settled}");
     match action {
+        ReplayAction::Cancel if replay.admission().is_none() => format!("cancelled: {subject} never runs"),
         ReplayAction::Cancel => format!("cancelled: {subject} ends {when}, and never runs again"),
         _ if replay.spec.cancel => format!("stays cancelled: {subject} never runs again"),
         ReplayAction::Suspend => format!("suspended: {subject} pauses {when}"),

@@ -32,7 +32,7 @@ impl OldUndatedMessages {
     }
 }
 
-/// The planned messages of the pipeline's replays that are paused or await approval.
+/// The planned messages of the pipeline's replays that are paused, await approval or were rejected.
 pub(crate) async fn withheld_messages(
     pipeline: &RetryPipeline,
     context: &Context,

@@ -1,5 +1,5 @@
-//! The fingerprints of exact plans: a ConfigMap for each replay in the operator's namespace, until the replay has ended.
-//! The status has their digest, so an edit of the ConfigMap can only make the replay fail.
+//! The fingerprints of exact plans: a ConfigMap for each replay in the operator's namespace, until the replay has ended or,
+//! if it was rejected, is deleted. The status has their digest, so an edit of the ConfigMap can only make the replay fail.
 
 use std::collections::HashMap;
 use std::sync::Arc;

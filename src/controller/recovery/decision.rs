@@ -6,6 +6,7 @@ use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::timing::{RecoveryAction, RecoveryTiming};
 use redrive_replay::recovery::usual_traffic::UsualTraffic;
 use redrive_replay::selection::schedule::GiveUpReason;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::pipeline::REPLAY_LIMIT_CATEGORY;
 use sha2::{Digest, Sha256};
 
@@ -168,6 +169,8 @@ fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
 /// Whether a user's replay needs the whole queue, or withholds messages and its plan doesn't say which.
 fn blocks_recovery(replay: &DlqReplay, now: u64) -> bool {
     match replay.withholds_messages() {
+        // A list in memory would be lost at a restart, and a rejection lasts longer.
+        true if replay.is_rejected() && replay.finding(FindingCode::PlanNotStored).is_some() => true,
         true => replay.plan().is_none_or(|plan| plan.exact.is_none()),
         false => needs_turn(replay, now) && !replay.awaits_results(),
     }

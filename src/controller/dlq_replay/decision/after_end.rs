@@ -9,7 +9,8 @@ use super::super::{finalizer, history};
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{DlqReplay, ReplaySummary};
 
-/// Records the replay and removes its worker, while the finalizer still prevents the deletion.
+/// Records the replay and removes its worker, while the finalizer still prevents the deletion. A rejected request keeps
+/// its plan and its finalizer until it is deleted.
 pub(super) fn clean_up(replay: &DlqReplay) -> Decision {
     let is_deleted = replay.metadata.deletion_timestamp.is_some();
     let record = history::record(replay);

@@ -49,6 +49,12 @@ pub(super) fn end_if_cancelled_or_copied(facts: &ReplayFacts) -> Decision {
         {
             text +=
                 &format!("; recovery leaves the planned {} until you delete this request", words.messages);
+            text.extend(
+                replay
+                    .spec
+                    .ttl_after_finished
+                    .map(|ttl| format!(", or spec.ttlAfterFinished does so after {ttl}")),
+            );
         }
         return end((ReplayReason::Cancelled, text));
     }

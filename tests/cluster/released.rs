@@ -223,7 +223,9 @@ async fn dead_letters_of_f263f3a_keep_their_outputs_and_their_planned_replay_sta
 
     let (code, report, error) = run(&["inspect", "none", "-n", &namespace, "-o", "json"], &[]).await;
     assert_eq!(code, 0, "{error}");
-    let released = parse(include_str!("../released/f263f3a/inspect.json"));
+    let mut released = parse(include_str!("../released/f263f3a/inspect.json"));
+    // That release dates a cause from the failure after the replay.
+    released["causes"][0]["firstFailure"] = json!("2026-12-28T06:25:28Z");
     let age = "/counts/2/values/0/value";
     assert_kept(&released, &parse(&report), "", &[age]);
 

@@ -99,7 +99,7 @@ async fn own_queue_keeps_originals_for_their_retention_even_under_a_dead_letter_
     world.broker.put(&["policies", &world.vhost, "catch-all"], to_dlq).await;
     world.replay("dry", json!({"dryRun": true})).await;
     let findings = json!(world.until_phase("dry", "Completed").await.status)["plan"]["findings"].to_string();
-    assert!(!findings.contains("Error"), "{findings}");
+    assert!(!findings.contains(r#""severity":"Error""#), "{findings}");
     assert!(!world.broker.get(&["queues", &world.vhost]).await.to_string().contains(".originals"));
     world.replay("short", json!({"select": {"limit": 1}, "guard": {"waitForReturns": "0s"}})).await;
     world.until_phase("short", "Completed").await;

@@ -1,6 +1,7 @@
 //! A replay touches the messages of its plan, and no others.
 
 use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
 use lapin::BasicProperties;
@@ -76,13 +77,11 @@ async fn equal_messages_are_counted_across_a_restart() {
 #[tokio::test]
 async fn replay_that_no_user_has_reviewed_is_planned_again_at_its_start() {
     let (world, wire) = with_five_messages("rp-again").await;
-    world.edit("orders", json!({"replayPolicy": {"messagesWithoutApproval": 0}})).await;
-    world.replay("r", json!({})).await;
-    assert_eq!(world.until_phase("r", "AwaitingApproval").await.planned_matches(), Some(5));
+    let start = Timestamp::from_second(Timestamp::now().as_second() + 20).unwrap();
+    world.replay("r", json!({"notBefore": start.to_string()})).await;
+    let planned = world.until_replay("r", "a plan", |replay| replay.planned_matches().is_some()).await;
+    assert_eq!(planned.planned_matches(), Some(5));
     wire.publish("", DLQ, numbered(5..8)).await;
-    world.edit_replay("r", json!({"suspend": true})).await;
-    world.edit("orders", json!({"replayPolicy": {"messagesWithoutApproval": 10}})).await;
-    world.edit_replay("r", json!({"suspend": false})).await;
     let ended = world.until_phase("r", "Completed").await;
     assert_eq!((ended.planned_matches(), moved(&ended)), (Some(8), 8));
     world.leave().await;

@@ -147,7 +147,7 @@ async fn messages_of_a_deleted_dlq_are_counted_as_disappeared() {
 
 #[tokio::test]
 async fn approval_of_all_movable_messages_does_not_hide_those_that_stay() {
-    let world = World::with_dead_letters("rs-staying", json!({"requireApproval": true}), 3).await;
+    let world = World::with_dead_letters("rs-staying", json!({"messagesWithoutApproval": 0}), 3).await;
     let amqp = Wire::open(&world).await;
     let mut headers = lapin::types::FieldTable::default();
     headers.insert("x-redrive-replay-count".into(), 3_i64.into());

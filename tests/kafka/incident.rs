@@ -121,6 +121,7 @@ pub(crate) fn assert_has(text: &str, wanted: &str) {
 pub(crate) fn assert_kafka_words(text: &str) {
     let foreign =
         regex::Regex::new(r"(?i)vhost|exchange|routing key|rabbitmq|[\s>](queue|message)s?[\s.,<]").unwrap();
-    let text = text.replace(TIMEOUT_TEXT, "");
+    // The table of results shortens the error text.
+    let text = text.replace(TIMEOUT_TEXT, "").replace("the message queue …", "");
     assert_eq!(foreign.find(&text), None, "{text}");
 }

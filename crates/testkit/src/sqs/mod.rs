@@ -217,8 +217,11 @@ impl Sqs {
 
     /// Sends the messages, and fails everything in `source` until its redrive policy has moved it. Returns their ids.
     pub async fn dead_letter(&self, source: &str, messages: &[TestMessage]) -> Vec<String> {
+        let held_by_others = self.counts(source).await.hidden;
         let ids = self.send(source, messages).await;
-        while self.counts(source).await.visible > 0 {
+        // A message that was just released can still count as hidden.
+        let has_more = |counts: Counts| counts.visible > 0 || counts.hidden > held_by_others;
+        while has_more(self.counts(source).await) {
             self.peek(source).await;
         }
         ids

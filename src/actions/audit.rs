@@ -71,7 +71,8 @@ impl RecordedReplay {
     pub(crate) fn all(histories: Vec<ReplayHistory>) -> Vec<Self> {
         let mut all = Vec::new();
         for history in histories {
-            let (namespace, pipeline) = (history.namespace().unwrap_or_default(), history.name_any());
+            let namespace = history.namespace().unwrap_or_default();
+            let pipeline = history.name_any();
             let to_recorded =
                 |replay| Self { namespace: namespace.clone(), pipeline: pipeline.clone(), replay };
             all.extend(history.spec.replays.into_iter().map(to_recorded));

@@ -5,7 +5,7 @@ use std::time::Instant;
 use kube::ResourceExt;
 use redrive_replay::inspection::story::{StoryActor, StoryEventKind};
 use redrive_topology::names::counted;
-use tokio::task::spawn_blocking;
+use tokio::task::{JoinError, spawn_blocking};
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
@@ -32,6 +32,15 @@ pub(crate) enum AuditStreamGap {
     ListOperators(Box<dyn std::error::Error + Send + Sync>),
     #[error(transparent)]
     Secret(#[from] ActionError),
+}
+
+/// Why the audit records in statuses were not read to their end.
+#[derive(Debug, thiserror::Error)]
+enum StatusSearchError {
+    #[error("{}", describe_time_limit(TIME_LIMIT))]
+    TimeLimit,
+    #[error(transparent)]
+    Task(#[from] JoinError),
 }
 
 impl StorySearch<'_> {
@@ -74,12 +83,15 @@ impl StorySearch<'_> {
         let queue = self.queue.clone();
         let shared = collector.clone();
         let place = format!("the audit records of {}", counted(replays.len(), "DlqReplay"));
-        let gaps = spawn_blocking(move || search_statuses(&replays, &queue, has_stream, &shared)).await;
+        let searched = spawn_blocking(move || search_statuses(&replays, &queue, has_stream, &shared)).await;
+        let searched = searched.unwrap_or_else(|error| Err(error.into()));
         let mut collector = collector.lock();
-        let gap = gaps.unwrap_or_else(|error| Err(error.to_string())).unwrap_or_else(|why| {
-            collector.report.lacks_records = true;
-            Some(why)
-        });
+        collector.report.lacks_records |= searched.is_err();
+        let gap = match searched {
+            Ok(0) => None,
+            Ok(missing) => Some(format!("their statuses lack {}", counted(missing, "record"))),
+            Err(error) => Some(error.to_string()),
+        };
         collector.report.add_searched(place, gap.as_slice());
     }
 
@@ -167,13 +179,13 @@ fn has_all_replays(history: &ReplayHistorySpec, pipeline: &RetryPipeline, existi
     !history.is_full() && listed.all(|record| is_known(&record.name))
 }
 
-/// Returns how many records are missing, if any. Fails if the time is up.
+/// Returns how many records are missing.
 fn search_statuses(
     replays: &[DlqReplay],
     queue: &ReadableQueue,
     has_stream: bool,
     collector: &SharedCollector,
-) -> Result<Option<String>, String> {
+) -> Result<i64, StatusSearchError> {
     let deadline = Instant::now() + TIME_LIMIT;
     let mut missing = 0;
     for replay in replays {
@@ -188,7 +200,7 @@ fn search_statuses(
         let mut found = if has_stream { progress.audited.unwrap_or_default() } else { 0 };
         for record in progress.audit_records.iter().flat_map(|stored| stored_records(&stored.0)) {
             if Instant::now() >= deadline {
-                return Err(describe_time_limit(TIME_LIMIT));
+                return Err(StatusSearchError::TimeLimit);
             }
             collector.lock().add_record(queue, &record);
             found += 1;
@@ -197,7 +209,7 @@ fn search_statuses(
         let ended = replay.summary().map(|summary| summary.finished.0);
         missing += collector.lock().check_records(to_name(replay), ended, moved, found);
     }
-    Ok((missing > 0).then(|| format!("their statuses lack {}", counted(missing, "record"))))
+    Ok(missing)
 }
 
 fn to_kind(operation: ReplayOperation, is_edit: bool) -> StoryEventKind {

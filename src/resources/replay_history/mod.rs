@@ -205,7 +205,14 @@ impl ReplayHistorySpec {
         let is_later = |known: &FinishedReplay| replay.finished.is_some() && known.time() > replay.time();
         let place = self.replays.iter().position(is_later).unwrap_or(self.replays.len());
         self.replays.insert(place, replay);
-        let (mut newer, mut moves, mut bytes) = (0, 0, 0);
+        self.drop_oldest();
+        self.replays.iter().any(|known| known.uid == uid)
+    }
+
+    fn drop_oldest(&mut self) {
+        let mut newer = 0;
+        let mut moves = 0;
+        let mut bytes = 0;
         self.replays.reverse();
         self.replays.retain(|replay| {
             let is_kept = newer < KEPT_REPLAYS || replay.is_move_by_user() && moves < KEPT_REPLAYS;
@@ -215,7 +222,6 @@ impl ReplayHistorySpec {
             is_kept && bytes <= MAX_BYTES
         });
         self.replays.reverse();
-        self.replays.iter().any(|known| known.uid == uid)
     }
 }
 

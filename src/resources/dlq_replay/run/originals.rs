@@ -33,7 +33,7 @@ pub(super) fn choose_originals_queue(
     // The original of an edit is the only copy of its content, so it never expires.
     let retention = policy.retention_of_originals().filter(|_| operation != KeptOperation::Edit);
     let queue = match retention {
-        Some(retention) => own_queue(pipeline, retention),
+        Some(retention) => own_queue(pipeline, retention).map_err(|error| error.to_string()),
         None => places::originals_queue(&run.from, pipeline, policy),
     };
     let queue = queue.map_err(|message| Problem { field: field.to_owned(), message })?;
@@ -50,13 +50,24 @@ pub(super) fn choose_originals_queue(
     Ok(())
 }
 
-fn own_queue(pipeline: &Pipeline, retention: Duration) -> Result<String, String> {
+/// Why Redrive can't declare a queue for a pipeline's originals.
+#[derive(Debug, thiserror::Error)]
+enum OwnQueueError {
+    #[error("replayPolicy.originalsRetention is {0}: write 1s to 3650d")]
+    Retention(Duration),
+    #[error(
+        "the work queue's name is too long for a queue of originals: name one in replayPolicy.originalsQueue"
+    )]
+    LongName,
+}
+
+fn own_queue(pipeline: &Pipeline, retention: Duration) -> Result<String, OwnQueueError> {
     if !RETENTIONS.contains(&retention.as_millis()) {
-        return Err(format!("replayPolicy.originalsRetention is {retention}: write 1s to 3650d"));
+        return Err(OwnQueueError::Retention(retention));
     }
     let queue = names::originals_queue(&pipeline.spec.source.queue);
     if queue.len() > names::MAX_NAME_BYTES {
-        return Err("the work queue's name is too long for a queue of originals: name one in replayPolicy.originalsQueue".to_owned());
+        return Err(OwnQueueError::LongName);
     }
     Ok(queue)
 }

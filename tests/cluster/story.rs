@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use kube::Api;
+use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind};
 use lapin::BasicProperties;
 use serde_json::{Value, json};
 
@@ -86,6 +88,35 @@ async fn replayed_order_is_found_by_a_key_that_audit_records_have_only_if_the_pi
         let error = search(&world, other).await;
         assert!(error.as_str().unwrap().contains("audit records without a key"), "{error}");
     }
+    wire.close().await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn story_is_incomplete_after_a_deleted_discard_that_no_history_has() {
+    let mut world = World::for_replays("story-upgraded").await;
+    world.start();
+    let policy = json!({"preset": "OnCall", "auditHeaders": ["/orderId"]});
+    world.create_ready("orders", json!({"messageKey": {"body": "/orderId"}, "replayPolicy": policy})).await;
+    let wire = Wire::open(&world).await;
+    wire.publish_with_body("", DLQ, vec![BasicProperties::default()], br#"{"orderId":4711}"#).await;
+    world.replay("first", json!({"guard": {"waitForReturns": "0s"}})).await;
+    world.until_phase("first", "Completed").await;
+    assert!(search(&world, "orderId=4711").await["isIncomplete"].is_null());
+
+    wire.publish_with_body("", DLQ, vec![BasicProperties::default()], br#"{"orderId":4711}"#).await;
+    world.replay("discard", json!({"to": {"discard": {}}})).await;
+    world.until_phase("discard", "AwaitingApproval").await;
+    world.approve("discard", 1).await;
+    world.until_phase("discard", "Completed").await;
+    world.delete_replay("discard").await;
+    world.until_replay_is_gone("discard").await;
+    let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("redrive.dev", "v1alpha1", "ReplayHistory"));
+    let histories: Api<DynamicObject> = Api::namespaced_with(world.client.clone(), &world.namespace, &kind);
+    histories.delete("orders", &DeleteParams::default()).await.unwrap();
+
+    let story = search(&world, "orderId=4711").await;
+    assert_eq!((&story["state"], &story["isIncomplete"]), (&json!("Replayed"), &json!(true)), "{story}");
     wire.close().await;
     world.leave().await;
 }

@@ -15,7 +15,7 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{ALL_KEYS, RecordStream};
 use crate::replay_worker::audit::{AuditRecord, stored_records};
 use crate::resources::replay_history::{FinishedReplay, ReplayHistory, ReplayHistorySpec};
-use crate::resources::{DlqReplay, ReplayOperation, RetryPipeline};
+use crate::resources::{DlqReplay, ReplayOperation, ReplayRecord, RetryPipeline};
 
 /// Why a search does not read the audit stream.
 #[derive(Debug, thiserror::Error)]
@@ -105,13 +105,18 @@ impl StorySearch<'_> {
         let Some((cluster, pipeline)) = self.cluster.zip(self.queue.pipeline.as_ref()) else { return };
         let history = cluster.api::<ReplayHistory>().get_opt(&pipeline.name_any()).await;
         let mut collector = collector.lock();
-        // Without a history, replays may have ended before the operator kept one.
         let history = history.ok().flatten().map(|history| history.spec);
-        if !has_stream && history.as_ref().is_none_or(|history| !has_all_replays(history, pipeline, existing))
-        {
-            collector.report.not_searched.push("the audit records of any deleted DlqReplay".to_owned());
-        }
         let namespace = pipeline.namespace().unwrap_or_default();
+        if !has_stream {
+            let unknown = only_in_status(pipeline, history.as_ref(), existing);
+            if !unknown.is_empty() || history.as_ref().is_none_or(ReplayHistorySpec::is_full) {
+                collector.report.not_searched.push("the audit records of any deleted DlqReplay".to_owned());
+            }
+            for record in unknown.iter().filter(|_| !self.broker.capabilities().has_ledger) {
+                let name = format!("{namespace}/{}", record.name);
+                collector.check_records(name, Some(record.finished.0), record.moved, 0);
+            }
+        }
         let is_deleted = |recorded: &FinishedReplay| {
             existing.iter().all(|one| one.metadata.uid.as_ref() != Some(&recorded.uid))
         };
@@ -169,14 +174,18 @@ impl StorySearch<'_> {
     }
 }
 
-/// Whether the history has dropped no replay, and knows each deleted one that the pipeline's status lists.
-fn has_all_replays(history: &ReplayHistorySpec, pipeline: &RetryPipeline, existing: &[DlqReplay]) -> bool {
+/// The deleted replays that only the pipeline's status lists, as after an upgrade, or if the history can't be read.
+fn only_in_status<'a>(
+    pipeline: &'a RetryPipeline,
+    history: Option<&ReplayHistorySpec>,
+    existing: &[DlqReplay],
+) -> Vec<&'a ReplayRecord> {
     let is_known = |name: &String| {
-        history.replays.iter().any(|one| one.name == *name)
+        history.is_some_and(|history| history.replays.iter().any(|one| one.name == *name))
             || existing.iter().any(|one| one.name_any() == *name)
     };
-    let mut listed = pipeline.status.iter().flat_map(|status| &status.replays);
-    !history.is_full() && listed.all(|record| is_known(&record.name))
+    let listed = pipeline.status.iter().flat_map(|status| &status.replays);
+    listed.filter(|record| !is_known(&record.name)).collect()
 }
 
 /// Returns how many records are missing.

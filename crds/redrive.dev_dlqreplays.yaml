@@ -592,6 +592,14 @@ spec:
                     x-kubernetes-validations:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
+                  outdated:
+                    description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include (default) selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown.'
+                    enum:
+                    - Include
+                    - Exclude
+                    - Only
+                    nullable: true
+                    type: string
                   reasons:
                     description: 'Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit. Only on RabbitMQ.'
                     items:
@@ -1251,6 +1259,26 @@ spec:
                     description: Messages in the queue it reads from.
                     format: int64
                     type: integer
+                  keys:
+                    description: 'On Kafka: what the work topic shows about the keys of the matching records.'
+                    properties:
+                      following:
+                        description: Records that move after another matching record with their key.
+                        format: int64
+                        type: integer
+                      outdated:
+                        description: Records whose key has a newer record that has not failed.
+                        format: int64
+                        type: integer
+                      unknown:
+                        description: Records for which that is unknown. The findings have the reasons.
+                        format: int64
+                        type: integer
+                    required:
+                    - following
+                    - outdated
+                    - unknown
+                    type: object
                   made:
                     description: When the read of the queue began. Ages count from this time.
                     format: date-time
@@ -1532,6 +1560,10 @@ spec:
                     description: 'Messages moved: confirmed by the broker and settled.'
                     format: int64
                     type: integer
+                  replayedOutdated:
+                    description: Moved records whose key had a newer record. Only recovery on Kafka counts them.
+                    format: int64
+                    type: integer
                   returned:
                     description: Moved messages that were dead-lettered again, counted at each pause of the replay guard, after each round of an adaptive pace, and at the end.
                     format: int64
@@ -1573,6 +1605,7 @@ spec:
                           - HeldBack
                           - NotReached
                           - Unchecked
+                          - Outdated
                           type: string
                       required:
                       - count
@@ -1731,6 +1764,7 @@ spec:
                           - HeldBack
                           - NotReached
                           - Unchecked
+                          - Outdated
                           type: string
                       required:
                       - count

@@ -11,6 +11,7 @@ use redrive_replay::framework;
 use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
 use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
 use redrive_replay::inspection::search::{SearchGaps, TextSearch};
+use redrive_replay::keys::{OutdatedSelector, SharedHistory};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::selection::parsed::ParsedMessage;
@@ -24,7 +25,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::error::ActionError;
 use super::readable_queue::ReadableQueue;
-use crate::brokers::interface::{Broker, CoveredScan, MessageVisitor, ScanError};
+use crate::brokers::interface::{Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
+use crate::replay_worker::keys::HistoryRead;
 use crate::resources::{MAX_SELECTED_FINGERPRINTS, Selection};
 
 /// The maximum number of omitted headers that a summary names.
@@ -81,6 +83,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()>> ExportOutput<W> {
 /// An export with a validated selection. `W` receives each message, on a thread that may block.
 pub(crate) struct MessageExport<W> {
     selection: CompiledSelection,
+    outdated: OutdatedSelector,
     search: Option<TextSearch>,
     /// The ids of the records to read even if the ledger hides them.
     settled_ids: Vec<String>,
@@ -109,6 +112,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             || ActionError::Invalid(problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
         Ok(Self {
             selection: selection.ok_or_else(invalid)?.with_frameworks(readable.frameworks.clone()),
+            outdated: select.outdated_selector(),
             search: None,
             settled_ids: Vec::new(),
             queue: readable.clone(),
@@ -130,6 +134,26 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         Self { settled_ids, ..self }
     }
 
+    async fn read_history(
+        &mut self,
+        open: &dyn DeadLetterQueue,
+        scan_limit: u64,
+        stop: &CancellationToken,
+    ) -> Result<Option<SharedHistory>, ScanError> {
+        if self.outdated == OutdatedSelector::Include {
+            return Ok(None);
+        }
+        let ReadableQueue { frameworks, queues, allows_bodies, .. } = &self.queue;
+        let selection = CompiledSelection::new(self.selection.criteria().clone(), *allows_bodies)?;
+        let selection = selection.with_frameworks(frameworks.clone());
+        let fence = self.fence;
+        let find_role = move |message: &mut Message| selection.role_of(message, fence);
+        let read = HistoryRead::new(frameworks.clone(), queues.work_queue.as_ref(), scan_limit, find_role);
+        let history = HistoryRead { selector: self.outdated, ..read }.run(open, stop).await?;
+        let unsupported = || ScanError::Failed("only Kafka shows which records are outdated".to_owned());
+        if open.state().is_some() { history.ok_or_else(unsupported).map(Some) } else { Ok(None) }
+    }
+
     /// Reads at most `scan_limit` messages. `stop` cancels the scan without reordering the queue.
     pub(crate) async fn run(
         mut self,
@@ -142,7 +166,13 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         let is_unlocked = !open.has_lock();
         let output = self.output.clone();
         let with_settled = open.with_settled(&self.settled_ids);
-        let export = with_settled.as_ref().unwrap_or(&open).scan(scan_limit, stop, self).await;
+        let read = with_settled.as_ref().unwrap_or(&open);
+        let export = async {
+            let history = self.read_history(&**read, scan_limit, stop).await?;
+            self.selection = self.selection.with_history(history);
+            read.scan(scan_limit, stop, self).await
+        };
+        let export = Box::pin(export).await;
         open.close().await;
         let is_complete = export.is_ok();
         let flush = move || output.lock().flush(is_complete);

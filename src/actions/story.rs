@@ -7,6 +7,7 @@ mod collector;
 mod files;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod fuzz;
+mod newer_records;
 mod queues;
 
 use std::collections::HashMap;
@@ -96,6 +97,7 @@ impl StorySearch<'_> {
             self.search_audit_records(replays, &collector).await;
         }
         self.read_reopenings(&collector).await;
+        Box::pin(self.search_newer_records(&collector)).await;
         let words = self.broker.capabilities().words;
         let mut report = collector.lock().take_report(&self.queue.name, words);
         report.not_searched.extend(self.describe_unkept());

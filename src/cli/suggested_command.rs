@@ -28,6 +28,12 @@ impl SuggestedCommand {
         self
     }
 
+    /// For flags that are already quoted.
+    pub(super) fn with_quoted(mut self, flags: &[String]) -> Self {
+        self.0.extend(flags.iter().map(|flag| clean(flag)));
+        self
+    }
+
     pub(super) fn with_switch(mut self, flag: &str, is_set: bool) -> Self {
         self.0.extend(is_set.then(|| flag.to_owned()));
         self

@@ -69,6 +69,12 @@ pub(super) struct ConsoleReplay {
 }
 
 impl ConsoleReplay {
+    pub(super) fn cancel_unstarted(&self) {
+        if !self.confirmed.is_cancelled() {
+            self.cancel.cancel();
+        }
+    }
+
     pub(super) fn state(&self) -> MutexGuard<'_, ConsoleReplayState> {
         self.state.lock()
     }

@@ -368,7 +368,8 @@ fn selection_flags(select: &Selection) -> String {
         .chain(select.failed_after.iter().map(|time| ("failed-after", time.0.to_string())))
         .chain(select.failed_before.iter().map(|time| ("failed-before", time.0.to_string())))
         .chain(select.newer_than.map(|age| ("newer-than", age.to_string())))
-        .chain(select.older_than.map(|age| ("older-than", age.to_string())));
+        .chain(select.older_than.map(|age| ("older-than", age.to_string())))
+        .chain(select.outdated.map(|selector| ("outdated", format!("{selector:?}").to_lowercase())));
     // A value that begins with a dash would be taken for a flag.
     let separator = |value: &str| if value.starts_with('-') { '=' } else { ' ' };
     flags.map(|(flag, value)| format!(" --{flag}{}{}", separator(&value), shell_word(&value))).collect()
@@ -385,6 +386,12 @@ mod tests {
     use crate::actions::readable_queue::ReadableQueue;
 
     const NOW: Timestamp = Timestamp::constant(1_000, 0);
+
+    #[test]
+    fn command_for_a_form_keeps_the_selector_for_outdated_records() {
+        let select = serde_json::from_value(serde_json::json!({"outdated": "Exclude"})).unwrap();
+        assert_eq!(selection_flags(&select), " --outdated exclude");
+    }
 
     #[test]
     fn command_for_a_form_has_its_whole_selection_or_is_left_out() {

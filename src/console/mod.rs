@@ -100,6 +100,7 @@ fn router(console: &Arc<Console>) -> Router {
         .route(&format!("{queue}/checked"), get(pages::message_list::open_checked))
         .route(&format!("{queue}/export"), export)
         .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))
+        .route(&format!("{queue}/outdated"), post(pages::outdated::create))
         .route(&format!("{queue}/edit"), get(new_replay::show_with_edit))
         .route(
             &format!("{queue}/restore"),

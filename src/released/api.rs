@@ -6,13 +6,16 @@
 mod frozen;
 mod methods;
 pub(super) mod replay_run;
+mod stay_reason;
 mod types;
 
 pub(super) use self::frozen::Frozen;
 #[doc(hidden)]
 pub use self::replay_run::ReplayRun;
+pub use self::stay_reason::StayReason;
 pub use self::types::{
-    DlqReplay, DlqReplaySpec, DlqReplayStatus, Recovery, RecoveryStatus, ReplayPlan, ReplayPolicy,
-    ReplayProgress, ReplaySummary, RetryPipeline, RetryPipelineSpec, RetryPipelineStatus, Selection,
+    DlqReplay, DlqReplaySpec, DlqReplayStatus, FrameworkHeaders, Recovery, RecoveryStatus, ReplayPlan,
+    ReplayPolicy, ReplayProgress, ReplaySummary, RetryPipeline, RetryPipelineSpec, RetryPipelineStatus,
+    Selection, StayedMessages,
 };
 pub use crate::resources::*;

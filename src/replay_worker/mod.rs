@@ -14,6 +14,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod clock;
+pub(crate) mod keys;
 pub(crate) mod plan;
 mod report;
 mod run;

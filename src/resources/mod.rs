@@ -36,7 +36,7 @@ pub use operation::ReplayOperation;
 pub use pace::*;
 pub use retry_pipeline::*;
 pub(crate) use schema::union_rule;
-pub(crate) use selection::{MAX_SELECTED_FINGERPRINTS, Selection};
+pub(crate) use selection::{MAX_SELECTED_FINGERPRINTS, OutdatedRecords, Selection};
 
 /// The API group of all resources.
 pub const GROUP: &str = "redrive.dev";

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::keys::OutdatedSelector;
 use schemars::JsonSchema;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -100,6 +101,11 @@ pub(crate) struct Selection {
     #[schemars(length(min = 1, max = 1_024))]
     pub expression: Option<String>,
 
+    /// Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include (default) selects
+    /// them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the
+    /// records for which that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outdated: Option<OutdatedRecords>,
     /// The maximum number of messages to move, in queue order. Default: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
@@ -114,6 +120,35 @@ pub(crate) struct Selection {
     /// serialized, so that the hash of a finished replay stays the same.
     #[serde(skip)]
     pub empty_fields: Vec<String>,
+}
+
+/// What a selection does with outdated records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) enum OutdatedRecords {
+    Include,
+    Exclude,
+    Only,
+}
+
+impl OutdatedRecords {
+    /// As one of the filters of a selection.
+    pub(crate) fn describe(self) -> &'static str {
+        match self {
+            Self::Include => "including outdated records",
+            Self::Exclude => "without outdated records",
+            Self::Only => "only outdated records",
+        }
+    }
+}
+
+impl Selection {
+    pub(crate) fn outdated_selector(&self) -> OutdatedSelector {
+        match self.outdated {
+            None | Some(OutdatedRecords::Include) => OutdatedSelector::Include,
+            Some(OutdatedRecords::Exclude) => OutdatedSelector::Exclude,
+            Some(OutdatedRecords::Only) => OutdatedSelector::Only,
+        }
+    }
 }
 
 /// Deserializes a selection, and records its empty filters.

@@ -209,7 +209,7 @@ fn every_annotation_and_header_is_documented() {
     let sources = [
         ("ANNOTATIONS", include_str!("../../src/resources/annotations.rs")),
         ("LABELS", include_str!("../../src/kubernetes/replay/job/manifest.rs")),
-        ("HEADERS", include_str!("../../crates/replay/src/dead_letter/rewrite.rs")),
+        ("HEADERS", include_str!("../../crates/replay/src/message/replay_header.rs")),
         ("ORIGINS", include_str!("../../crates/replay/src/dead_letter/origin.rs")),
     ];
     let mut page = HEADERS.to_owned();

@@ -167,6 +167,34 @@ async fn record_that_fails_twice_shows_each_cause_and_succeeds_in_its_partition(
     assert_eq!(kafka.records(&topic).await.len(), 3 * PAYMENTS);
 }
 
+/// The values of one key fail, and a test during the outage puts the first behind the second.
+#[rstest]
+#[case::blocking("blocking")]
+#[case::retryable_topic("retryable")]
+#[tokio::test]
+#[ignore = "make frameworks"]
+async fn spring_kafka_gets_each_key_in_order_and_no_outdated_record(#[case] kind: &str) {
+    let kafka = Kafka::connect();
+    let topic = kafka.name("payments");
+    kafka.create_topic(&topic, 3, &[]).await;
+    let record = |(key, value): (&str, &str)| TestRecord::new(value).key(key).partition(1);
+    kafka.produce(&topic, &[("acme", "first"), ("acme", "second"), ("globex", "old")].map(record)).await;
+    let mut application = Application::start(kind, kafka.clone(), &topic);
+    application.wait_for_dead_letters(PAYMENTS).await;
+    let replay = ["replay", "--yes", "--newer-than=1h"];
+    application.run(&[&replay[..], &["--limit=1"]].concat(), FAILED_AGAIN);
+    application.wait_for_dead_letters(PAYMENTS + 1).await;
+
+    application.set_fault("none");
+    kafka.produce(&topic, &[record(("globex", "new"))]).await;
+    let plan = application.run(&[&replay[..], &["--dry-run"]].concat(), 0);
+    assert!(plan.contains("1 of 3 has a newer record"), "{plan}");
+    application.run(&[&replay[..], &["--outdated=exclude"]].concat(), 0);
+
+    application.wait_for_charges().await;
+    assert_eq!(application.lines("attempts-none"), ["1 globex new", "1 acme first", "1 acme second"]);
+}
+
 #[tokio::test]
 #[ignore = "make frameworks"]
 async fn spring_cloud_stream_record_is_listed_shows_each_cause_and_succeeds_in_its_partition() {

@@ -14,6 +14,7 @@ mod incident;
 mod ledger;
 mod lost_tail;
 mod orders;
+mod outdated;
 mod progress;
 mod released;
 mod returns;

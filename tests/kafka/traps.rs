@@ -73,7 +73,7 @@ async fn restore_does_not_bypass_the_checks_of_a_replay_and_adds_no_duplicates()
 }
 
 #[tokio::test]
-async fn compacted_target_is_refused_and_any_other_gets_a_warning_about_order() {
+async fn compacted_target_is_refused_if_it_may_have_a_newer_value() {
     let orders = Orders::create(&[("cleanup.policy", "compact,delete")]).await;
     orders.dead_letter(&["a"]).await;
 
@@ -81,7 +81,7 @@ async fn compacted_target_is_refused_and_any_other_gets_a_warning_about_order() 
     assert!(orders.replayed().await.is_empty());
 
     orders.kafka.set_config(&orders.topic, "cleanup.policy", "delete").await;
-    orders.replay(&[]).succeeds().has("can overwrite newer data with their key");
+    orders.replay(&[]).succeeds();
 }
 
 #[tokio::test]

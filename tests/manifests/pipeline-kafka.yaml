@@ -182,6 +182,18 @@ manifest: {spec: {frameworkHeaders: {errorType: error, partition: part}}}
 refused:
   - "spec: frameworkHeaders.partition applies only to Kafka: leave it out"
 ---
+case: a header for the offset without Kafka
+base: pipeline
+manifest: {spec: {frameworkHeaders: {errorType: error, offset: position}}}
+refused:
+  - "spec: frameworkHeaders.offset applies only to Kafka: leave it out"
+---
+case: a selector for outdated records without Kafka
+base: pipeline
+manifest: {spec: {recovery: {select: {outdated: Exclude}}}}
+refused:
+  - "spec: recovery.select.outdated applies only to Kafka: leave it out"
+---
 case: on Kafka, a retention of originals
 base: kafka
 manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}

@@ -10,6 +10,16 @@ pub enum Count {
     Unknown { why: String },
 }
 
+/// A count with commas between thousands.
+pub fn with_separators(count: impl ToString) -> String {
+    let mut digits = count.to_string();
+    (1..=(digits.len() - 1) / 3).fold(digits.len(), |end, _| {
+        digits.insert(end - 3, ',');
+        end - 3
+    });
+    digits
+}
+
 impl Count {
     pub fn unknown(why: impl Into<String>) -> Self {
         Self::Unknown { why: why.into() }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | read a message | [`message`], [`framework`], [`payload`], [`dead_letter`] |
 //! | find its cause | [`cause`], [`inspection`] |
-//! | select it | [`selection`], [`edit`] |
+//! | select it | [`selection`], [`keys`], [`edit`] |
 //! | plan | [`settings`], [`exits`], [`plan`] |
 //! | move | [`run`], [`policy`], [`engine`] |
 //! | judge | [`evidence`], [`results`] |
@@ -32,6 +32,7 @@ pub mod framework;
 pub mod fuzz;
 pub mod inspection;
 pub mod kafka;
+pub mod keys;
 pub mod message;
 pub mod nats;
 pub mod payload;

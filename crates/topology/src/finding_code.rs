@@ -67,6 +67,7 @@ finding_codes! {
     DepthEstimated,
     DiscardTooLarge,
     DurabilityUnknown,
+    EarlierRecordLeft,
     Edit,
     EditNotApplicable,
     ErrorTextOmitted,
@@ -89,6 +90,7 @@ finding_codes! {
     InvalidHeaderName,
     KeepTerminatedUnneeded,
     KeyOmitted,
+    /// No plan shows it. It stays in the hash, so that approvals are valid across an upgrade.
     KeyOrder,
     KeysMoved,
     LedgerUnusable,
@@ -135,6 +137,9 @@ finding_codes! {
     OtherDeadLetterQueue,
     /// The plan leaves the dead letters of other queues.
     OtherQueues,
+    Outdated,
+    OutdatedLeftOut,
+    OutdatedUnknown,
     PartitionUnknown,
     PathInEnvelope,
     PathNotFound,
@@ -144,6 +149,7 @@ finding_codes! {
     RateCapped,
     /// The plan's read has missed messages.
     ReadIncomplete,
+    RecordCopies,
     RecordsTooLarge,
     ReplayLimit,
     RepublishMissing,

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::keys::SharedHistory;
 use redrive_replay::plan::messages::MAX_LOCAL_PLAN;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
@@ -31,8 +32,10 @@ use crate::brokers::interface::{
     Broker, Capabilities, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
 };
 use crate::replay_worker::clock;
+use crate::replay_worker::keys::{HistoryRead, scan_in_key_order};
 use crate::replay_worker::plan::{
-    CountedSelection, NewPlan, build_counter, complete_plan, make_plan, plan_time, seek_selection,
+    CountedSelection, NewPlan, build_counter, complete_plan, make_plan, needs_history, plan_time,
+    seek_selection,
 };
 use crate::resources::{
     DlqReplay, DlqReplaySpec, DlqReplayStatus, Finding, InvalidRun, ReplayPlan, ReplayTo, RunName,
@@ -67,7 +70,7 @@ impl DirectReplay {
         let open = readable.open(&*broker, "redrive plan of a replay", stop).await?;
         let named = seek_selection(&*open, &whole);
         let plan = async {
-            let planner = PartPlanner {
+            let mut planner = PartPlanner {
                 name,
                 spec: DlqReplaySpec { requested_by: Some(broker.user().await?), ..spec.clone() },
                 readable,
@@ -76,7 +79,10 @@ impl DirectReplay {
                 criteria: whole.criteria.clone(),
                 surroundings: open.surroundings().await?,
                 made: plan_time(clock::now()),
+                selected_at: RunFence::at(0, clock::now()),
+                history: None,
             };
+            planner.history = planner.read_history(&*open, &whole, stop).await?;
             let draft = archive_directory.map(ArchiveDraft::create);
             Arc::new(planner)
                 .plan(named.as_deref().unwrap_or(&*open), broker.clone(), whole, draft, stop)
@@ -124,9 +130,31 @@ struct PartPlanner {
     criteria: Criteria,
     surroundings: QueueSurroundings,
     made: Timestamp,
+    /// Ages count from this time, in each read.
+    selected_at: RunFence,
+    history: Option<SharedHistory>,
 }
 
 impl PartPlanner {
+    fn compile_selection(&self, whole: &RunSettings) -> Result<CompiledSelection, ScanError> {
+        let criteria = Criteria { queues: self.surroundings.attribution.clone(), ..whole.criteria.clone() };
+        Ok(CompiledSelection::new(criteria, true)?.with_frameworks(whole.frameworks.clone()))
+    }
+
+    async fn read_history(
+        &self,
+        open: &dyn DeadLetterQueue,
+        whole: &RunSettings,
+        stop: &CancellationToken,
+    ) -> Result<Option<SharedHistory>, ScanError> {
+        if !needs_history(whole) {
+            return Ok(None);
+        }
+        let selection = self.compile_selection(whole)?.for_discard(whole.target == ReplayTarget::Discard);
+        let fence = self.selected_at;
+        HistoryRead::of_run(whole, move |message| selection.role_of(message, fence)).run(open, stop).await
+    }
+
     async fn plan(
         self: Arc<Self>,
         open: &dyn DeadLetterQueue,
@@ -144,7 +172,7 @@ impl PartPlanner {
             assignment.capacity = MAX_LOCAL_PLAN;
         }
         let CoveredScan { visitor: mut assignment, coverage, counts } =
-            open.scan(scan_limit, stop, assignment).await?;
+            scan_in_key_order(open, self.history.as_ref(), scan_limit, stop, assignment).await?;
         if let Some(error) = assignment.error.take() {
             return Err(error);
         }
@@ -213,21 +241,20 @@ impl PartPlanner {
         whole: RunSettings,
         max_header_size: u32,
     ) -> Result<TargetAssignment, DirectReplayError> {
-        let criteria = Criteria { queues: self.surroundings.attribution.clone(), ..whole.criteria };
-        let selection = CompiledSelection::new(criteria, true)
-            .map_err(ScanError::from)?
-            .with_frameworks(whole.frameworks);
+        let selection = self.compile_selection(&whole)?.with_history(self.history.clone());
         // No list has the functions, and a user may lack the right to list the queues.
         let existing = (!self.broker.kind.has_functions()).then(|| self.surroundings.other_queues.clone());
-        let has_groups = self.broker.has_message_groups;
         let to = self.spec.to();
         let edit = EditExampleCollector::new(&self.spec, &self.readable);
         let fence = RunFence::at(0, self.made);
+        // A run of whole groups selects again, as of the cut-off.
+        let selected_at = if self.broker.has_message_groups { fence } else { self.selected_at };
         let queue = ReadableQueue { queues: self.surroundings.attribution.clone(), ..self.readable.clone() };
         let new_counter = move |target: &str| {
             let mut settings = self.part_settings(&self.spec, &self.name, "", target)?;
             settings.criteria.queues.routes.clone_from(&self.surroundings.attribution.routes);
-            Ok(build_counter(&settings, max_header_size, fence).map_err(ScanError::from)?)
+            Ok(build_counter(&settings, max_header_size, fence, self.history.clone())
+                .map_err(ScanError::from)?)
         };
         let mut assignment = TargetAssignment::new(
             queue,
@@ -238,10 +265,7 @@ impl PartPlanner {
             Box::new(new_counter),
         );
         assignment.edit = edit;
-        if has_groups {
-            // The run selects again, as of the cut-off.
-            assignment.fence = fence;
-        }
+        assignment.fence = selected_at;
         Ok(assignment)
     }
 

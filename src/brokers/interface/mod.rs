@@ -17,6 +17,7 @@ mod leased_queues;
 mod ledger;
 mod plan_check;
 mod queue;
+mod record_logs;
 mod record_stream;
 mod scan;
 mod scan_error;
@@ -57,6 +58,9 @@ pub use self::queue::LockPolicy;
 pub(crate) use self::queue::{
     DeadLetterQueue, OpenOptions, PipelineClaim, PipelineOwner, QueueState, QueueSurroundings,
 };
+pub(crate) use self::record_logs::RecordLogs;
+#[cfg(any(feature = "kafka", test))]
+pub(in crate::brokers) use self::record_logs::RecordVisitor;
 pub(crate) use self::record_stream::{ALL_KEYS, RecordStream, RecordStreamError};
 pub use self::scan::MessageVisitor;
 pub(crate) use self::scan::{CoveredScan, ReadResult, ScanSink};

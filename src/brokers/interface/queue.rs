@@ -1,6 +1,7 @@
 //! A queue that is open for reading.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -14,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::error::BrokerError;
 use super::plan_check::PlanCheck;
+use super::record_logs::RecordLogs;
 use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
 use super::scan_error::ScanError;
 
@@ -53,6 +55,16 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
     /// For a view from [`Self::seek`]: whether its check reports only an upper bound for the depth of the whole log.
     fn is_depth_estimated(&self) -> bool {
         false
+    }
+
+    /// An upper bound for the messages of a log, which needs no read.
+    fn max_messages(&self) -> Option<u64> {
+        None
+    }
+
+    /// `None` if the broker keeps neither the order of a key's messages nor their history.
+    fn record_logs(&self) -> Option<Arc<dyn RecordLogs>> {
+        None
     }
 
     /// Since when a ledger records its replays. Older messages may have been replayed by other means.

@@ -11,7 +11,10 @@ use redrive_replay::plan::settings::RunSettings;
 use super::cluster_view::ClusterView;
 use super::plan_check::KafkaPlanCheck;
 use super::queue::TopicContext;
-use crate::brokers::interface::{BrokerError, CountedQueue, PlanCheck, QueueSurroundings, ScanError};
+use super::record_logs::WorkTopics;
+use crate::brokers::interface::{
+    BrokerError, CountedQueue, PlanCheck, QueueSurroundings, RecordLogs, ScanError,
+};
 
 pub(super) struct OtherTopics(pub(super) Arc<ClusterView>);
 
@@ -41,6 +44,10 @@ impl TopicContext for OtherTopics {
         Box::pin(async move {
             Ok(Box::new(KafkaPlanCheck::read(&self.0, settings, ready).await?) as Box<dyn PlanCheck>)
         })
+    }
+
+    fn record_logs(&self, topic: &str) -> Arc<dyn RecordLogs> {
+        Arc::new(WorkTopics::new(self.0.clone(), topic))
     }
 
     fn count_queue<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<CountedQueue, BrokerError>> {

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::ledger::{DeadLetterTopic, LedgerError, TopicSnapshot};
 use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult,
-    ScanError, ScanSink,
+    RecordLogs, ScanError, ScanSink,
 };
 
 /// A read that ends at its limit counts the rest only if that takes no more offsets than this.
@@ -40,6 +40,8 @@ pub(crate) trait TopicContext: Send + Sync {
     ) -> BoxFuture<'a, Result<Box<dyn PlanCheck + 'a>, ScanError>>;
 
     fn count_queue<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<CountedQueue, BrokerError>>;
+
+    fn record_logs(&self, topic: &str) -> Arc<dyn RecordLogs>;
 }
 
 /// All its reads see the records that were unsettled when it was opened.
@@ -188,6 +190,14 @@ impl DeadLetterQueue for OpenTopic {
 
     fn is_depth_estimated(&self) -> bool {
         self.whole.as_ref().is_some_and(|whole| whole.unexamined().count() > 0)
+    }
+
+    fn max_messages(&self) -> Option<u64> {
+        self.snapshot.as_ref().map(|snapshot| snapshot.unsettled.count())
+    }
+
+    fn record_logs(&self) -> Option<Arc<dyn RecordLogs>> {
+        Some(self.context.record_logs(self.name()))
     }
 
     fn history_since(&self) -> Option<Timestamp> {

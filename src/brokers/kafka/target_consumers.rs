@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use redrive_replay::dead_letter::rewrite::header;
+use redrive_replay::kafka::is_same_group;
 use redrive_replay::kafka::record::RecordSource;
 use redrive_replay::kafka::topic::{
     CopyId, FirstCopy, FirstCopyStep, GroupTerm, MovedCopies, ReadingGroup, ReadingGroups, TargetRequest,
-    is_same_group,
 };
 use redrive_replay::message::Outgoing;
 use redrive_replay::results::progress::QueuePosition;

@@ -6,6 +6,7 @@
 mod application;
 mod expiry;
 mod queue;
+mod records;
 mod session;
 mod simulation;
 mod state;
@@ -64,7 +65,8 @@ impl Broker for MemoryBroker {
     fn capabilities(&self) -> Capabilities {
         let state = self.state.0.borrow();
         let has_consumer_groups = state.queues.values().any(|queue| queue.offsets_per_message.is_some());
-        Capabilities { has_consumer_groups, ..Capabilities::RABBITMQ }
+        let has_ledger = state.queues.values().any(|queue| queue.log.is_some());
+        Capabilities { has_consumer_groups, has_ledger, ..Capabilities::RABBITMQ }
     }
 
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {

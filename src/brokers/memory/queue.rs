@@ -13,10 +13,11 @@ use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use tokio_util::sync::CancellationToken;
 
+use super::records::MemoryLogs;
 use super::state::{BrokerState, Connection};
 use crate::brokers::interface::{
     BrokerError, DeadLetterQueue, PlanCheck, PlanFacts, PlanFindings, QueueState, QueueSurroundings,
-    ReadResult, ScanError, ScanSink,
+    ReadResult, RecordLogs, ScanError, ScanSink,
 };
 
 pub(super) const MAX_HEADER_SIZE: u32 = 128 << 10;
@@ -52,6 +53,15 @@ impl DeadLetterQueue for OpenQueue {
 
     fn state(&self) -> Option<QueueState> {
         self.state
+    }
+
+    fn record_logs(&self) -> Option<Arc<dyn RecordLogs>> {
+        MemoryLogs::of(&self.connection, &self.name)
+    }
+
+    /// A topic's ledger is as old as the topic.
+    fn history_since(&self) -> Option<jiff::Timestamp> {
+        self.record_logs().map(|_| jiff::Timestamp::UNIX_EPOCH)
     }
 
     fn max_header_size(&self) -> u32 {

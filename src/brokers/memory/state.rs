@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redrive_replay::exits::TargetPermit;
+use redrive_replay::kafka::record::{NewRecord, Record};
 use redrive_replay::message::{Message, Outgoing};
 use redrive_replay::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 use redrive_replay::settings::thresholds::STATISTICS_DELAY;
@@ -14,6 +15,7 @@ use tokio::time::{Instant, timeout};
 
 use super::USER;
 use crate::brokers::interface::{BrokerError, ClientActivity};
+use crate::replay_worker::clock;
 
 pub(super) type ConnectionId = u64;
 
@@ -55,6 +57,8 @@ pub(super) struct MemoryQueue {
     pub(super) offsets_per_message: Option<u64>,
     /// Whether a record has failed after its commit.
     pub(super) has_late_failures: bool,
+    /// Set if it keeps each message as a record, even after its acknowledgement.
+    pub(super) log: Option<Vec<Record>>,
 }
 
 pub(super) struct StoredMessage {
@@ -137,6 +141,17 @@ impl MemoryQueue {
         delivered
     }
 
+    /// Returns the message as a consumer gets it.
+    fn keep_record(&mut self, topic: &str, message: Message) -> Message {
+        let Some(log) = &mut self.log else { return message };
+        let NewRecord { key, value, headers } = NewRecord::from_parts(message.properties, message.body);
+        let offset = i64::try_from(log.len()).expect("a short log");
+        let timestamp = clock::now().as_millisecond();
+        let record = Record { partition: 0, offset, timestamp, key, value, headers };
+        log.push(record.clone());
+        record.into_message(topic, topic)
+    }
+
     pub(super) fn drop_expired(&mut self) {
         let now = Instant::now();
         self.messages
@@ -171,10 +186,11 @@ impl BrokerState {
 
     /// Routes a message by its exchange, or else by its routing key. Returns whether a queue has it.
     pub(super) fn publish(&mut self, outgoing: Outgoing) -> bool {
-        let name = self.exchanges.get(&outgoing.exchange).unwrap_or(&outgoing.routing_key);
-        let Some(queue) = self.queues.get_mut(name) else { return false };
+        let name = self.exchanges.get(&outgoing.exchange).unwrap_or(&outgoing.routing_key).clone();
+        let Some(queue) = self.queues.get_mut(&name) else { return false };
         let Outgoing { exchange, routing_key, properties, body } = outgoing;
         let message = Message { exchange, routing_key, redelivered: false, properties, body };
+        let message = queue.keep_record(&name, message);
         self.last_id += 1;
         // Only a work queue is declared with priorities.
         queue.has_priorities |= message.properties.priority.is_some() && queue.dead_letter_queue.is_some();
@@ -232,7 +248,7 @@ impl SharedState {
 /// Dropping it requeues its messages and releases its locks.
 pub(super) struct Connection {
     pub(super) id: ConnectionId,
-    state: SharedState,
+    pub(super) state: SharedState,
     may_read: bool,
 }
 

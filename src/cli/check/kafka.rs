@@ -8,7 +8,7 @@ use crate::brokers::interface::{BrokerError, BrokerStorage, DeadLetterTopics, Le
 use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
-use crate::resources::{RetryPipeline, RetryPipelineSpec};
+use crate::resources::{OutdatedRecords, RetryPipeline, RetryPipelineSpec};
 
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
 
@@ -22,6 +22,7 @@ pub(super) async fn check(
     let mut parts = check_topic(topics, &topic, Some(&spec.source.queue.name)).await?;
     parts.extend(check_ledger(topics, &topic, topics.ledger(&topic).await).await);
     parts.push(check_consumers(topics, spec).await);
+    parts.extend(check_outdated_choice(spec));
     Ok(PipelineCheckReport::new(pipeline, parts, cluster))
 }
 
@@ -110,6 +111,23 @@ fn describe_ledger(ledger: Result<LedgerState, BrokerError>) -> CheckedPart {
         Ok(ledger) => Ok(format!("{} is writable", ledger.name)),
     };
     CheckedPart::of("ledger", result)
+}
+
+/// Only the team knows whether a later record replaces an earlier one. A note keeps the exit code for released pipelines.
+fn check_outdated_choice(spec: &RetryPipelineSpec) -> Option<CheckedPart> {
+    let (state, message) = match spec.recovery.as_ref()?.select.as_ref().and_then(|select| select.outdated) {
+        None => (
+            PartState::Note,
+            "recovery also replays records whose key has a newer record, unless the target is compacted. Decide: set \
+             recovery.select.outdated to Exclude if a record replaces the state of its key, or to Include if every record counts",
+        ),
+        Some(OutdatedRecords::Include) => {
+            (PartState::Works, "recovery replays them, unless the target is compacted")
+        }
+        Some(OutdatedRecords::Exclude) => (PartState::Works, "recovery leaves them"),
+        Some(OutdatedRecords::Only) => (PartState::Note, "recovery replays no other records"),
+    };
+    Some(CheckedPart::new("outdated records", state, message))
 }
 
 async fn check_consumers(topics: &dyn DeadLetterTopics, spec: &RetryPipelineSpec) -> CheckedPart {

@@ -1,6 +1,5 @@
 //! `redrive replay --broker --queue`: plans, asks, and moves the messages in this process.
 
-mod given_flags;
 mod joint_progress;
 mod ledger_copy;
 mod part_printer;
@@ -346,7 +345,7 @@ fn explain_missing_plan(
             Err(ReplayStartError::Scan(chosen.explain(error, &arguments.broker)).into())
         }
         DirectReplayError::HasPipeline(refusal) => {
-            let flags = given_flags::for_pipeline(std::env::args_os().skip(1));
+            let flags = super::given_flags::for_pipeline(std::env::args_os().skip(1));
             Ok(refused(&refusal.with_advice(spec, flags.as_deref(), chosen.capabilities().words).to_string()))
         }
         error => Ok(refused(&error.to_string())),
@@ -437,6 +436,7 @@ async fn describe_plans(
         text::paragraph(&mut out, "note: ", &note);
         out.push('\n');
     }
+    out += &super::outdated::suggest_commands(direct.parts.iter().map(|part| &part.replay));
     out.extend(direct.examples.as_deref().map(describe_examples));
     out.extend(direct.listing.as_ref().map(|listing| describe_listing(listing, capabilities.words)));
     Ok(out)

@@ -201,7 +201,8 @@ impl Screen {
             Some(_) => "The plan was made again:\n",
             None => "",
         };
-        Some(format!("{heading}{}\n", self.text.plan(replay, plan, self.capabilities)))
+        let commands = super::outdated::suggest_commands([replay]);
+        Some(format!("{heading}{}\n{commands}", self.text.plan(replay, plan, self.capabilities)))
     }
 
     pub(super) fn show(&mut self, replay: &DlqReplay, is_end: bool) {

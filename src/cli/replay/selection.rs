@@ -16,7 +16,7 @@ use crate::actions::export::ExportSummary;
 use crate::brokers::interface::Capabilities;
 use crate::cli::broker_access::{BrokerAccessError, check_message_ids, refuse_flags};
 use crate::resources::rules::NO_CAUSE_ID;
-use crate::resources::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
+use crate::resources::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, OutdatedRecords, Selection, Time};
 
 /// The maximum number of messages to read without `--scan-limit`, as in a replay.
 const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;
@@ -99,6 +99,10 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long, value_name = "CEL", help_heading = "Selection")]
     expression: Option<String>,
 
+    /// Only on Kafka: include, exclude or select only the records whose key has a newer record that has not failed. With
+    /// exclude and only, records for which that is unknown are not selected. Default: include.
+    #[arg(long, value_name = "include|exclude|only", value_parser = outdated_records, help_heading = "Selection")]
+    outdated: Option<OutdatedRecords>,
     /// Maximum number of messages to select, in queue order.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Selection")]
     limit: Option<i64>,
@@ -131,6 +135,7 @@ impl SelectionArguments {
     /// Fails for a selector that no message of this broker can match.
     pub(in crate::cli) fn refuse_inapplicable(&self, broker: Capabilities) -> Result<(), BrokerAccessError> {
         check_message_ids(broker, &self.message_ids)?;
+        refuse_flags(broker, [("--outdated", self.outdated.is_some() && broker.kind != BrokerKind::Kafka)])?;
         if broker.kind == BrokerKind::RabbitMq {
             return Ok(());
         }
@@ -171,6 +176,7 @@ impl SelectionArguments {
             older_than: self.older_than,
             newer_than: self.newer_than,
             expression: self.expression.clone(),
+            outdated: self.outdated,
             limit: self.limit,
             scan_limit: self.scan_limit,
             empty_fields: Vec::new(),
@@ -254,6 +260,15 @@ pub(in crate::cli) fn selection_gaps(
 pub(super) fn failure_time(text: &str) -> Result<Timestamp, String> {
     let whole_seconds = TimestampRound::new().smallest(Unit::Second).mode(RoundMode::Ceil);
     moment(text)?.round(whole_seconds).map_err(|error| error.to_string())
+}
+
+fn outdated_records(text: &str) -> Result<OutdatedRecords, &'static str> {
+    match text.to_ascii_lowercase().as_str() {
+        "include" => Ok(OutdatedRecords::Include),
+        "exclude" => Ok(OutdatedRecords::Exclude),
+        "only" => Ok(OutdatedRecords::Only),
+        _ => Err("write include, exclude or only"),
+    }
 }
 
 pub(in crate::cli) fn cause_id(text: &str) -> Result<String, &'static str> {

@@ -56,6 +56,7 @@ fn selection(select: &Selection, words: BrokerWords) -> Vec<String> {
         older_than,
         newer_than,
         expression,
+        outdated,
         limit,
         scan_limit,
         empty_fields,
@@ -68,6 +69,7 @@ fn selection(select: &Selection, words: BrokerWords) -> Vec<String> {
     let mut parts: Vec<String> =
         headers.iter().map(|(name, value)| format!("header {name} = {value:?}")).collect();
     parts.extend(any_of("cause", causes));
+    parts.extend(outdated.map(|outdated| outdated.describe().to_owned()));
     parts.extend(any_of("reason", &reasons));
     parts.extend(any_of("first dead-lettered in", first_death_queues));
     parts.extend(any_of(words.key, routing_keys));

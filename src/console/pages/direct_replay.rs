@@ -28,8 +28,8 @@ use crate::console::state::Console;
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
-fn find(console: &Console, page: &Uri) -> Result<Arc<ConsoleReplay>, PageError> {
-    let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == page.path()).cloned();
+pub(super) fn find(console: &Console, path: &str) -> Result<Arc<ConsoleReplay>, PageError> {
+    let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == path).cloned();
     let why = "the console no longer has this replay: if it was started, its audit file lists the messages";
     Ok(replay.ok_or_else(|| ActionError::NotFound(why.to_owned()))?)
 }
@@ -41,7 +41,7 @@ pub(in crate::console) async fn show(
 ) -> PageResult {
     let capabilities = console.capabilities();
     let words = capabilities.words;
-    let replay = find(&console, &page)?;
+    let replay = find(&console, page.path())?;
     let state = replay.state().clone();
     let spec = &replay.request.spec;
     let parts = &state.parts;
@@ -70,6 +70,7 @@ pub(in crate::console) async fn show(
             (sections::count_difference(counts, words))
             @for warning in &state.warnings { p.notice.warn { (capitalized(warning)) "." } }
         }
+        div #keys data-live { (super::outdated_card::render(parts, &replay.path, &queue_path, true)) }
         div #planned data-live { (planned.render(&queue_path, &MessageFilter::default(), words)) }
         div #controls data-live { form.actions method="post" {
             @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" disabled[total == 0] { "Start: " (verb) " " (bound) (counted(total, words.message)) } }
@@ -223,7 +224,7 @@ pub(in crate::console) async fn change(
     page: Uri,
     Form(form): Form<ConsoleReplayForm>,
 ) -> PageResult {
-    let replay = find(&console, &page)?;
+    let replay = find(&console, page.path())?;
     match form {
         ConsoleReplayForm::Start => replay.start(),
         ConsoleReplayForm::Cancel => replay.cancel.cancel(),

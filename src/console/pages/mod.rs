@@ -24,6 +24,8 @@ pub(super) mod new_replay;
 pub(super) mod note_form;
 mod notes;
 mod opened_queues;
+pub(super) mod outdated;
+mod outdated_card;
 pub(super) mod overview;
 mod overview_rows;
 mod parts;

@@ -32,7 +32,7 @@ use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
 use crate::resources::{
-    DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
+    DlqReplay, DlqReplaySpec, Duration, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
     TargetKind, TargetQueue,
 };
 
@@ -41,7 +41,7 @@ const TEST_MESSAGES: i64 = 5;
 /// The highest value of `maxReplaysPerMessage`.
 const MAX_REPLAYS: i32 = 100;
 /// The operator cancels a plan that is not started within this time.
-const PLAN_LIFETIME: &str = "1h";
+pub(super) const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -347,7 +347,7 @@ fn fields(
         }
         @if watches_consumers { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
             "Adaptive pace"
-            small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. It stops moving a cause that keeps failing. The order of the " (words.messages) " changes." }
+            small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. It stops moving a cause that keeps failing. The order of the " (words.messages) " changes" @if capabilities.kind == BrokerKind::Kafka { ", except within a key" } "." }
         } } }
         @if !is_aside { label.choice { input type="checkbox" name="ignores_replay_limit" value="true" checked[form.ignores_replay_limit]; span {
             "Replay again" small { "Also moves " (words.messages) " that were replayed three times or more, by raising maxReplaysPerMessage to " (MAX_REPLAYS) "." }
@@ -455,13 +455,25 @@ async fn make_plan(
     }
     let wanted = DlqReplay::new(&form.name, spec);
     let query = form.shown.map(|count| format!("?shown={count}")).unwrap_or_default();
-    if !has_cluster {
-        let ShownQueue { source, scope, .. } = console.queue(namespace, pipeline, &filter).await?;
+    submit(console, namespace, &filter, wanted, &query).await
+}
+
+/// Has the plan made, and leads to the page of the replay. `query` is appended to its address.
+pub(super) async fn submit(
+    console: &Console,
+    namespace: String,
+    filter: &MessageFilter,
+    wanted: DlqReplay,
+    query: &str,
+) -> PageResult {
+    let pipeline = wanted.spec.pipeline_ref.name.clone();
+    if !console.has_cluster() {
+        let ShownQueue { source, scope, .. } = console.queue(namespace, pipeline, filter).await?;
         let path = console.own_replays()?.plan(console.scans.clone(), source, scope, wanted)?;
-        return Ok(Redirect::to(&(path + &query)).into_response());
+        return Ok(Redirect::to(&(path + query)).into_response());
     }
     let cluster = console.cluster_for(&namespace, &pipeline)?;
-    console.cluster_for(&namespace, &form.name)?;
+    console.cluster_for(&namespace, &wanted.name_any())?;
     check_team_request(console, &namespace, &wanted.spec).await?;
     let created = match create::create(&cluster, wanted.clone(), false).await {
         Err(ActionError::Conflict(_)) => {
@@ -473,7 +485,7 @@ async fn make_plan(
         }
         created => created?,
     };
-    Ok(Redirect::to(&(replay::path(&created) + &query)).into_response())
+    Ok(Redirect::to(&(replay::path(&created) + query)).into_response())
 }
 
 fn form_title(kind: TargetKind, is_edit: bool, words: BrokerWords) -> String {

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use maud::{Markup, html};
+pub(super) use redrive_replay::count::with_separators as number;
 use redrive_topology::names;
 
 use crate::actions::plan_listing::ListedMessage;
@@ -21,16 +22,6 @@ pub(super) fn now() -> u64 {
 
 pub(super) fn seconds(time: &Time) -> u64 {
     time.0.as_second().unsigned_abs()
-}
-
-/// A count with commas between thousands.
-pub(super) fn number(count: impl ToString) -> String {
-    let mut digits = count.to_string();
-    (1..=(digits.len() - 1) / 3).fold(digits.len(), |end, _| {
-        digits.insert(end - 3, ',');
-        end - 3
-    });
-    digits
 }
 
 pub(super) fn counted(count: impl ToString, noun: &str) -> String {

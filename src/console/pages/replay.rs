@@ -79,6 +79,7 @@ pub(in crate::console) async fn show(
     let (preview, is_reading) = Box::pin(edit_preview(&console, &cluster, &replay, capabilities.words)).await;
     let planned = Box::pin(PlannedSection::of_replay(&console, &replay)).await;
     let (causes, new_failures) = Box::pin(causes(&console, &replay, capabilities.words)).await;
+    let outdated = outdated_buttons(&cluster, &replay, &pipeline_path).await?;
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit().is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
@@ -88,6 +89,7 @@ pub(in crate::console) async fn show(
             (deletion_warning(&replay, capabilities))
             (messages_link(&replay, &pipeline_path, capabilities.words))
         }
+        div #keys data-live { (outdated) }
         div #planned data-live { (planned.render(&pipeline_path, &queue_filter(&replay), capabilities.words)) }
         div #controls data-live { (buttons) }
         div #planned-causes data-live { (causes) }
@@ -100,6 +102,21 @@ pub(in crate::console) async fn show(
     let refresh = if is_reading { PageRefresh::Fast } else { refresh(&replay) };
     Ok(PageLayout { title: &name, parents: &[(pipeline, &pipeline_path)], has_history: true, refresh }
         .render(&content))
+}
+
+async fn outdated_buttons(
+    cluster: &Connected,
+    replay: &DlqReplay,
+    pipeline_path: &str,
+) -> Result<Markup, PageError> {
+    let has_keys = replay.plan().is_some_and(|plan| plan.keys.is_some());
+    let may_create = has_keys && is_permitted(cluster, "create", None).await?;
+    Ok(super::outdated_card::render(
+        std::slice::from_ref(replay),
+        &replay.name_any(),
+        pipeline_path,
+        may_create,
+    ))
 }
 
 fn refresh(replay: &DlqReplay) -> PageRefresh {

@@ -1,6 +1,7 @@
 //! The messages that a test replay has planned and left in the queue.
 
 use jiff::SignedDuration;
+use redrive_replay::message::broker::BrokerKind;
 use serde_json::json;
 
 use crate::brokers::interface::Capabilities;
@@ -52,6 +53,12 @@ fn remaining(
         let ends = [select.failed_before.take(), select.older_than.take().and_then(before_plan), planned];
         select.failed_before = ends.into_iter().flatten().min();
         select.failed_after = select.failed_after.max(select.newer_than.take().and_then(before_plan));
+    } else if capabilities.kind == BrokerKind::Kafka {
+        // The plan puts the records of a key in order, which can differ from the list.
+        let tested = plan.exact.iter().flat_map(|exact| &exact.first).take(usize::try_from(moved).ok()?);
+        let tested = Vec::from_iter(tested);
+        select.fingerprints.retain(|fingerprint| !tested.contains(&fingerprint));
+        select.fingerprints.first()?;
     } else {
         // The test has moved the first messages of the list. An empty list would select all messages.
         let rest = select.fingerprints.get(usize::try_from(moved).ok()?..).filter(|rest| !rest.is_empty())?;

@@ -188,7 +188,7 @@ fn read_by_selection(select: &Selection) -> Vec<MessageData> {
         fingerprints,
         first_death_queues,
         routing_keys,
-        // Statuses show causes, reasons, ids and ages to every viewer.
+        // Statuses show causes, reasons, ids, ages and outdated records to every viewer.
         causes: _,
         reasons: _,
         message_ids: _,
@@ -196,6 +196,7 @@ fn read_by_selection(select: &Selection) -> Vec<MessageData> {
         failed_before: _,
         older_than: _,
         newer_than: _,
+        outdated: _,
         // These read no message.
         limit: _,
         scan_limit: _,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
+use redrive_topology::names::counted;
 
 use super::approval::Allowance;
 use super::conditions::ReplayConditionUpdate;
@@ -83,7 +84,7 @@ pub(super) async fn execute(
             replays.workers.stop(replay).await?;
             return Ok(WHILE_STOPPING);
         }
-        ReplayStep::End(update) => conclude(replay, &update, context).await?,
+        ReplayStep::End(update) => end(&update, facts, context).await?,
         ReplayStep::CleanUp { record, has_run } => return clean_up(record, has_run, facts, context).await,
         ReplayStep::KeepPlan(record, recheck) => {
             write_records(record, true, facts, context).await?;
@@ -130,6 +131,29 @@ async fn save_plan(
         context.events.publish(replay, EventKind::Warning, reason, action, &message).await;
     }
     context.replays.plans.on_saved(&uid(replay));
+    Ok(())
+}
+
+/// No user reads the plan of an automatic replay, so the pipeline gets its warning as an event.
+async fn end(
+    update: &ReplayConditionUpdate,
+    facts: &ReplayFacts<'_>,
+    context: &Context,
+) -> Result<(), WriteError> {
+    let replay = &facts.replay;
+    conclude(replay, update, context).await?;
+    let outdated = replay.progress().and_then(|progress| progress.replayed_outdated);
+    if let Some((pipeline, count)) = facts.pipeline.as_ref().zip(outdated).filter(|_| replay.is_automatic()) {
+        let note = format!(
+            "the replay {} has moved {} whose key had a newer record, which can overwrite newer data: to leave such records, set recovery.select.outdated to Exclude",
+            replay.name_any(),
+            counted(count, "record")
+        );
+        context
+            .events
+            .publish(pipeline, EventKind::Warning, "OutdatedRecordsReplayed", "Recover", &note)
+            .await;
+    }
     Ok(())
 }
 

@@ -4,17 +4,20 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::keys::SharedHistory;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::undated;
 use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::settings::RunFence;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
 use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::keys::HistoryRead;
 use crate::replay_worker::plan::build_classifier;
 use crate::resources::{DlqReplay, RetryPipeline, UndatedMessages};
 
@@ -97,13 +100,15 @@ async fn scan(
     stored: &UndatedMessages,
     stop: &CancellationToken,
 ) -> Result<CountedDeadLetters, ScanError> {
+    let now = epoch_millis();
+    let began = Instant::now();
     let counter = RecoveryCounter {
         classifier: build_classifier(run, dlq.max_header_size())?,
         withheld: run.withheld.clone(),
-        now: epoch_millis(),
+        history: read_history(dlq, run, now, stop).await?,
+        now,
         census: DeadLetterCensus::default(),
     };
-    let began = Instant::now();
     let read = dlq.scan(run.limits.scan, stop, counter).await?;
     let census = read.visitor.census;
     let old = match &run.recovery.old_undated {
@@ -118,9 +123,25 @@ async fn scan(
     })
 }
 
+/// The work topic is read only if outdated records stay.
+async fn read_history(
+    dlq: &dyn DeadLetterQueue,
+    run: &RunSettings,
+    now: u64,
+    stop: &CancellationToken,
+) -> Result<Option<SharedHistory>, ScanError> {
+    let classifier = build_classifier(run, dlq.max_header_size())?;
+    let read = HistoryRead {
+        counts_outdated: false,
+        ..HistoryRead::of_selection(run, classifier, RunFence { count: 0, time: now })
+    };
+    read.run(dlq, stop).await
+}
+
 struct RecoveryCounter {
     classifier: ReplayClassifier,
     withheld: Arc<HashSet<Fingerprint>>,
+    history: Option<SharedHistory>,
     now: u64,
     census: DeadLetterCensus,
 }
@@ -128,6 +149,7 @@ struct RecoveryCounter {
 impl MessageVisitor for RecoveryCounter {
     fn visit(&mut self, message: Message) {
         let is_withheld = !self.withheld.is_empty() && self.withheld.contains(&Fingerprint::of(&message));
-        self.census.add(message, is_withheld, &mut self.classifier, self.now);
+        let history = self.history.as_ref().map(SharedHistory::read);
+        self.census.add(message, is_withheld, history.as_deref(), &mut self.classifier, self.now);
     }
 }

@@ -87,6 +87,12 @@ fn remedy(reason: GiveUpReason) -> &'static str {
         GiveUpReason::Unmovable => {
             "they can't be published again, so save them with redrive export and discard them"
         }
+        GiveUpReason::Outdated => {
+            "their key has a newer record, so discard them with redrive replay --outdated only --to discard"
+        }
+        GiveUpReason::PossiblyOutdated => {
+            "their key may have a newer record: redrive replay --dry-run shows why that is unknown"
+        }
         GiveUpReason::Incompatible => {
             "if their consumer can read them, run redrive replay --allow-incompatible"
         }

@@ -23,6 +23,18 @@ impl<T: Frozen> Frozen for Option<T> {
     }
 }
 
+impl<T: Frozen> Frozen for Vec<T> {
+    type Current = Vec<T::Current>;
+
+    fn from_current(current: Self::Current) -> Self {
+        current.into_iter().map(T::from_current).collect()
+    }
+
+    fn to_current(&self) -> Self::Current {
+        self.iter().map(T::to_current).collect()
+    }
+}
+
 /// Declares the copy of the struct with the same name in `resources`, which also provides serde and the schema.
 ///
 /// `frozen` lists the fields whose types are frozen copies too. `added` names the fields that the copy lacks.

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use super::frozen::{Frozen, frozen_resource, frozen_struct};
+use super::stay_reason::StayReason;
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{
     AcceptedLoss, Admission, Approval, AuditLevel, BreakerStatus, Broker, ByteString, CauseCount,
     CircuitBreakerSpec, Cleanup, CollectorStatus, Condition, ContractQueue, DeadLetter, DeadLetterSurvey,
     DeathReason, DeletionPolicy, Drift, DriftDetection, DriftPolicy, Duration, Effective, ExactPlan,
-    Expiration, Fence, Finding, FrameworkHeaders, GivenUpMessages, Guard, Histogram, HourlyMoves,
-    Idempotency, InventoryEntry, JsonObject, MessageKey, OidcAccount, OnFailure, Owner, Pace, PendingPlan,
-    PipelineRef, PlannedOffsets, ProgressOutcome, ProgressState, QueueDepth, RecordedLedger,
-    RecoveryOverload, RecoveryState, ReplayChange, ReplayFrom, ReplayOperation, ReplayPreset, ReplayRecord,
-    ReplayRecovery, ReplayTo, Retry, SecretRef, Settings, Source, StayedMessages, TargetKind, Time,
-    UndatedMessages, UnlistedBinding, VariantCount,
+    Expiration, Fence, Finding, GivenUpMessages, Guard, Histogram, HourlyMoves, Idempotency, InventoryEntry,
+    JsonObject, MessageKey, OidcAccount, OnFailure, Owner, Pace, PendingPlan, PipelineRef, PlannedOffsets,
+    ProgressOutcome, ProgressState, QueueDepth, RecordedLedger, RecoveryOverload, RecoveryState,
+    ReplayChange, ReplayFrom, ReplayOperation, ReplayPreset, ReplayRecord, ReplayRecovery, ReplayTo, Retry,
+    SecretRef, Settings, Source, TargetKind, Time, UndatedMessages, UnlistedBinding, VariantCount,
 };
 
 frozen_resource! {
@@ -77,6 +77,7 @@ frozen_struct! {
         scan_limit: Option<i64>,
         empty_fields: Vec<String>,
     }
+    added { outdated }
 }
 
 frozen_struct! {
@@ -125,7 +126,7 @@ frozen_struct! {
         findings: Vec<Finding>,
         expected_duration: Option<Duration>,
     }
-    added { staying }
+    added { staying, keys }
 }
 
 frozen_struct! {
@@ -151,7 +152,6 @@ frozen_struct! {
         skipped: i64,
         duplicates_possible: i64,
         beyond_fence: i64,
-        stayed_because: Vec<StayedMessages>,
         disappeared: Option<i64>,
         uncounted: Option<i64>,
         returned: Option<i64>,
@@ -172,7 +172,10 @@ frozen_struct! {
         eta: Option<Duration>,
         last_checkpoint: Option<Time>,
     }
-    added { has_more_to_move, causes, heartbeat }
+    frozen {
+        stayed_because: Vec<StayedMessages>,
+    }
+    added { has_more_to_move, causes, heartbeat, replayed_outdated }
 }
 
 frozen_struct! {
@@ -188,7 +191,6 @@ frozen_struct! {
         replayed: i64,
         quarantined: Option<i64>,
         stayed: Option<i64>,
-        stayed_because: Vec<StayedMessages>,
         failed: i64,
         skipped: i64,
         duplicates_possible: i64,
@@ -198,6 +200,33 @@ frozen_struct! {
         audited: Option<i64>,
         unaudited: Option<i64>,
     }
+    frozen {
+        stayed_because: Vec<StayedMessages>,
+    }
+}
+
+frozen_struct! {
+    #[derive(Copy, Eq)]
+    StayedMessages {
+        count: i64,
+    }
+    frozen {
+        reason: StayReason,
+    }
+}
+
+frozen_struct! {
+    #[derive(Default, Eq)]
+    FrameworkHeaders {
+        error_type: Option<String>,
+        error_message: Option<String>,
+        stack_trace: Option<String>,
+        work_queue: Option<String>,
+        failure_time: Option<String>,
+        retry_count: Option<String>,
+        partition: Option<String>,
+    }
+    added { offset }
 }
 
 frozen_resource! {
@@ -214,7 +243,6 @@ frozen_struct! {
         source: Source,
         retry: Option<Retry>,
         dead_letter: Option<DeadLetter>,
-        framework_headers: Option<FrameworkHeaders>,
         message_key: Option<MessageKey>,
         settings: Option<Settings>,
         merge_policy: bool,
@@ -225,6 +253,7 @@ frozen_struct! {
         suspend: bool,
     }
     frozen {
+        framework_headers: Option<FrameworkHeaders>,
         replay_policy: Option<ReplayPolicy>,
         recovery: Option<Recovery>,
     }

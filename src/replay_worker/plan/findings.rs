@@ -51,11 +51,17 @@ pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64, words: Brok
 pub(super) fn add_route_findings(findings: &mut Vec<Finding>, counter: &SelectionCounter, queue: &str) {
     for note in counter.route_notes(queue) {
         let severity = if note.is_warning { Severity::Warning } else { Severity::Info };
-        let position = findings.iter().position(|other| [severity, Severity::Info].contains(&other.severity));
         let finding =
             Finding { severity, check: note.check.to_string(), message: cut(&note.message, MAX_FINDING) };
-        findings.insert(position.unwrap_or(findings.len()), finding);
+        insert_by_severity(findings, finding);
     }
+}
+
+/// Inserts a warning or a note before the others of its severity.
+pub(super) fn insert_by_severity(findings: &mut Vec<Finding>, finding: Finding) {
+    let position =
+        findings.iter().position(|other| [finding.severity, Severity::Info].contains(&other.severity));
+    findings.insert(position.unwrap_or(findings.len()), finding);
 }
 
 pub(super) fn routing_key_finding(problem: &str) -> Finding {

@@ -2,6 +2,7 @@
 
 mod failing_causes;
 pub(super) mod findings;
+mod keys;
 mod worker_plan;
 
 use std::collections::HashSet;
@@ -10,6 +11,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::keys::SharedHistory;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
@@ -33,8 +35,11 @@ use self::findings::{
     add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_originals,
     routing_key_finding,
 };
+pub(crate) use self::keys::needs_history;
+use self::keys::{add_keys, key_findings, revise_compacted_target};
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
+use super::keys::{HistoryRead, scan_in_key_order};
 use crate::brokers::interface::{
     CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
 };
@@ -90,8 +95,9 @@ pub(crate) async fn make_plan(
     stop: &CancellationToken,
     words: BrokerWords,
 ) -> Result<NewPlan, ScanError> {
-    let named = seek_selection(queue, run);
-    let queue = named.as_deref().unwrap_or(queue);
+    let whole = queue;
+    let named = seek_selection(whole, run);
+    let queue = named.as_deref().unwrap_or(whole);
     let check = queue.check(run, false).await?;
     let now = clock::now();
     let made = plan_time(now);
@@ -99,7 +105,7 @@ pub(crate) async fn make_plan(
     if !check.facts().is_refused {
         // Recovery has just found messages that are due by the exact time.
         let as_of = if run.criteria.recovery.is_some() { now } else { made };
-        counted = Some(count_selection(queue, run, check.facts(), as_of, stop).await?);
+        counted = Some(count_selection(queue, whole, run, check.facts(), as_of, stop).await?);
     }
     complete_plan(queue, run, &*check, counted, made, words).await
 }
@@ -117,8 +123,10 @@ pub(crate) fn plan_time(now: Timestamp) -> Timestamp {
     Timestamp::from_second(now.as_second()).unwrap_or(now)
 }
 
+/// `queue` can be a part of the `whole` topic.
 async fn count_selection(
     queue: &dyn DeadLetterQueue,
+    whole: &dyn DeadLetterQueue,
     run: &RunSettings,
     facts: &PlanFacts,
     as_of: Timestamp,
@@ -128,10 +136,16 @@ async fn count_selection(
     run.recovery.ledger_start = queue.history_since();
     run.criteria.queues = queue.with_routes(&run.criteria.queues).await?;
     let fence = RunFence::at(facts.ready.unwrap_or_default(), as_of);
-    let counter = build_counter(&run, queue.max_header_size(), fence)?
+    let mut history = None;
+    if needs_history(&run) {
+        let classifier = build_classifier(&run, queue.max_header_size())?;
+        history = HistoryRead::of_selection(&run, classifier, fence).run(whole, stop).await?;
+    }
+    let counter = build_counter(&run, queue.max_header_size(), fence, history.clone())?
         .with_capacity(MAX_EXACT_PLAN.max(run.criteria.fingerprints.len()));
     let visitor = PlanVisitor { counter, withheld: run.withheld };
-    let CoveredScan { mut visitor, coverage, .. } = queue.scan(run.limits.scan, stop, visitor).await?;
+    let CoveredScan { mut visitor, coverage, .. } =
+        scan_in_key_order(queue, history.as_ref(), run.limits.scan, stop, visitor).await?;
     visitor.counter.cover_long_groups(&run.criteria, run.limits.messages);
     Ok(CountedSelection { counter: visitor.counter, coverage })
 }
@@ -153,6 +167,8 @@ pub(crate) async fn complete_plan(
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
     found.hashed.extend(counted.iter().flat_map(|counted| check_selection(&counted.counter, run, *ready)));
+    let keys = counted.as_ref().and_then(|counted| key_findings(&counted.counter, run));
+    keys.iter().for_each(|keys| revise_compacted_target(&mut found.hashed, keys, routes));
     let read = PlannedRead {
         broker: counted.as_ref().map(|counted| counted.counter.broker).unwrap_or_default(),
         ready: *ready,
@@ -171,15 +187,8 @@ pub(crate) async fn complete_plan(
         end_offsets: queue.end_offsets().map(Into::into),
         ..PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts).into()
     };
-    // Recovery does not wait for a consumer.
-    shown
-        .findings
-        .retain(|finding| run.criteria.recovery.is_none() || finding.check != FindingCode::TargetNoConsumers);
-    // A discard writes no ids. The hash includes the finding, so that approvals stay valid across an upgrade.
-    if is_discard {
-        shown.findings.retain(|finding| finding.check != FindingCode::CollidingIds);
-        shown.colliding_ids = 0;
-    }
+    hide_findings(&mut shown, run);
+    keys.iter().for_each(|keys| add_keys(&mut shown, keys));
     if let Some(counted) = &counted {
         add_route_findings(&mut shown.findings, &counted.counter, &run.from);
         shown.findings.extend(counted.counter.selection_findings().iter().map(Finding::of));
@@ -206,6 +215,20 @@ pub(crate) async fn complete_plan(
     let messages = counter.planned_messages(limits.messages);
     shown.bind_to(messages.as_ref(), words);
     Ok(NewPlan { shown, messages: messages.map(Arc::new) })
+}
+
+/// The hash includes these findings, so that approvals stay valid across an upgrade.
+fn hide_findings(shown: &mut ReplayPlan, run: &RunSettings) {
+    shown.findings.retain(|finding| finding.check != FindingCode::KeyOrder);
+    // Recovery does not wait for a consumer.
+    if run.criteria.recovery.is_some() {
+        shown.findings.retain(|finding| finding.check != FindingCode::TargetNoConsumers);
+    }
+    // A discard writes no ids.
+    if run.target == ReplayTarget::Discard {
+        shown.findings.retain(|finding| finding.check != FindingCode::CollidingIds);
+        shown.colliding_ids = 0;
+    }
 }
 
 fn add_guard_waits(
@@ -247,8 +270,9 @@ pub(crate) fn build_counter(
     run: &RunSettings,
     max_header_size: u32,
     fence: RunFence,
+    history: Option<SharedHistory>,
 ) -> Result<SelectionCounter, ExpressionError> {
-    let classifier = build_classifier(run, max_header_size)?;
+    let classifier = build_classifier(run, max_header_size)?.with_history(history);
     Ok(SelectionCounter::new(classifier, fence, &run.audit_headers))
 }
 

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use redrive_replay::exits::planned::PlannedRoutes;
+use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::{PlannedFacts, RunSettings};
 use redrive_replay::settings::ReplayTarget;
+use redrive_topology::finding_code::FindingCode;
 
 use super::LATER_FINDINGS;
 use crate::brokers::interface::Broker;
-use crate::resources::{MAX_PLAN_ITEMS, ReplayPlan};
+use crate::resources::{MAX_PLAN_ITEMS, ReplayPlan, Severity};
 
 /// Everything about a replay that does not change while a worker runs.
 pub(crate) struct WorkerPlan {
@@ -47,7 +49,14 @@ impl WorkerPlan {
             self.run.limits.messages =
                 Some(self.run.limits.messages.map_or(planned, |limit| limit.min(planned)));
         }
+        let allows_compaction = self.shown.findings.iter().any(|finding| {
+            finding.check == FindingCode::TargetCompacted && finding.severity == Severity::Info
+        });
+        if allows_compaction {
+            self.run.outdated = OutdatedSelector::Exclude;
+        }
         self.run.planned = PlannedFacts {
+            allows_compaction,
             end_offsets: self.shown.end_offsets.clone().map(Into::into),
             is_exact: self.messages.is_some(),
             routes: self.to_planned_routes(),

@@ -48,6 +48,7 @@ impl RemainingMessages {
 
     fn add(&mut self, mut message: Message, position: PlanPosition) {
         self.classifier.prepare(&mut message);
+        let is_outdated = self.classifier.selection().leaves_outdated(&message);
         let refusal = match self.classifier.classify(message, self.fence) {
             MessageDecision::Leave(why) => to_stay_reason(why),
             MessageDecision::Publish { .. } | MessageDecision::Discard => None,
@@ -55,6 +56,7 @@ impl RemainingMessages {
         let reason = match refusal {
             Some(reason) => reason,
             _ if !self.checklist.is_within_limit(position) => StayReason::AboveLimit,
+            _ if is_outdated => StayReason::Outdated,
             _ if self.withheld.contains(&position) => StayReason::HeldBack,
             _ => StayReason::NotReached,
         };

@@ -1,6 +1,7 @@
 //! How a run ended, as the status reports it.
 
 use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::preflight::STAYING_FINDINGS;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
@@ -135,7 +136,9 @@ pub(in crate::replay_worker) fn at_end(
     let has_failures = ended != ReplayOutcome::Completed && (progress.uncounted.is_some() || refused > 0);
     if plan.shown.exact.is_none() {
         // If the selection may differ from the plan's, or a crash has used up the limit, only a shorter queue proves a loss.
-        let is_uncertain = plan.shown.cut_off.is_none() || progress.max_duplicates() > 0;
+        let is_uncertain = plan.shown.cut_off.is_none()
+            || progress.max_duplicates() > 0
+            || plan.run.outdated != OutdatedSelector::Include;
         let shrunk = progress.fence.as_ref().map_or(0, |fence| (plan.shown.in_queue - fence.count).max(0));
         let proven = if is_uncertain { shrunk + progress.disappeared.unwrap_or_default() } else { i64::MAX };
         progress.disappeared = Some((shortfall - refused).min(proven)).filter(|count| *count > 0);

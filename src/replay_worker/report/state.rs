@@ -87,6 +87,7 @@ impl WorkerState {
                 moved_for_deadline: 0,
             },
             replayed_by_cause: to_replayed_by_cause(&plan.causes, &saved.causes),
+            replayed_outdated: count(saved.replayed_outdated),
             ..PartState::default()
         };
         Self {
@@ -114,6 +115,7 @@ impl WorkerState {
         let mut status = ReplayProgress {
             returned: positive(part.findings.returned),
             unfinished: positive(conclusion.unfinished.unwrap_or(part.findings.unfinished)),
+            replayed_outdated: positive(part.replayed_outdated),
             harmful_rate: part.findings.harmful_rate.map(u32::cast_signed),
             headers_dropped: part.findings.has_dropped_headers,
             unverified_exits: exits.causes.iter().cloned().collect(),

@@ -1,6 +1,9 @@
 //! What a run takes from the plan and from the broker's checks. The requested settings stay as they are.
 
+use std::sync::Arc;
+
 use redrive_replay::engine::{EngineOptions, ReadExtent};
+use redrive_replay::keys::SharedHistory;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::policy::{AdaptiveMode, PartFacts};
 use redrive_replay::recovery::adaptive::AdaptiveSettings;
@@ -21,6 +24,10 @@ use crate::resources::{ReplayOperation, ReplayPlan};
 impl ReplayTask {
     fn transfer_facts(&self) -> Option<&TransferFacts> {
         Some(self.transfer()?.facts())
+    }
+
+    fn history(&self) -> Option<SharedHistory> {
+        Some(self.discovered.history.as_ref()?.history.clone())
     }
 
     /// The requested settings with the current routes, as the classifier needs them.
@@ -73,6 +80,7 @@ impl ReplayTask {
             failure_time: self.failure_time(),
             adaptive: run.is_adaptive.then(|| self.to_adaptive_mode()),
             leased: self.is_leased().then(|| to_leased_run(self, guard, saved)),
+            key_sequences: Arc::new(self.key_sequences()),
             broker: broker.capabilities().kind,
             names: run.names,
         }
@@ -131,7 +139,9 @@ impl ReplayTask {
         let cut_off = cut_off.as_ref().map(|time| PlanScope::CutOff(time.0));
         let scope = exact.as_ref().map(|_| PlanScope::Exact(made.0)).or(cut_off);
         let size = max_header_size.or(self.transfer_facts().map(|facts| facts.max_header_size));
-        Ok(build_classifier(&self.effective_settings(), size.unwrap_or_default())?.within(scope))
+        Ok(build_classifier(&self.effective_settings(), size.unwrap_or_default())?
+            .within(scope)
+            .with_history(self.history()))
     }
 
     /// The worker must have started.
@@ -142,7 +152,8 @@ impl ReplayTask {
             self.discovered.depths_before.keys().filter(|_| !self.is_leased()).cloned().collect();
         let checklist = self.checklist.clone().inspect(|checklist| checklist.lock().rewind());
         let classifier = Box::new(self.classifier(None)?);
-        Ok(TransferPart::new(transfer, classifier, self.returns.clone(), checklist, other_queues)
+        let history = self.discovered.history.clone();
+        Ok(TransferPart::new(transfer, classifier, self.returns.clone(), checklist, other_queues, history)
             .with_causes(self.causes()))
     }
 

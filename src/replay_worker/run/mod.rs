@@ -7,6 +7,7 @@ mod facts;
 mod host;
 mod joint;
 mod journal;
+mod keys;
 mod leased;
 mod remaining;
 mod returns;
@@ -250,6 +251,13 @@ impl Worker {
             if let Some(result) = self.wait_or_end(RETRY_DELAY).await {
                 return Ok(ControlFlow::Break(result));
             }
+        }
+        let read =
+            self.supervision.ended.run_until_cancelled(Box::pin(self.task.read_history(&self.stop))).await;
+        match read {
+            None => return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Cancelled).await)),
+            Some(Err(ScanError::Cancelled)) => return Ok(ControlFlow::Break(WorkResult::Interrupted)),
+            Some(result) => result?,
         }
         self.task.read_depths_before(is_first).await;
         if is_first {

@@ -6,6 +6,7 @@ use redrive_replay::cause::Cause;
 use redrive_replay::count::Count;
 use redrive_replay::dead_letter::failure::Failure;
 use redrive_replay::dead_letter::rewrite::{header, replays};
+use redrive_replay::keys::KeyId;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::header_types::read_integer;
@@ -178,6 +179,12 @@ impl MessageVisitor for SurveyReader {
             return;
         }
         let mut paced = self.describe(&message);
+        if has_returned
+            && !is_planned
+            && let Some(key) = KeyId::of(&message)
+        {
+            self.add(SurveyItem::FailedKey(key));
+        }
         if let Some(time) = replayed_at {
             self.add(SurveyItem::LastReplay { cause: paced.group.cause, time });
         }

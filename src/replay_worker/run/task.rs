@@ -14,6 +14,7 @@ use super::start::needs_duplicate_room;
 use crate::brokers::interface::{
     BrokerError, DeadLetterQueue, ExitWatch, LockPolicy, OpenOptions, ScanError, Transfer,
 };
+use crate::replay_worker::keys::HistoryUpdates;
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::transfer::{ReturnTracker, SharedChecklist, left_in_queue};
 use crate::resources::ReplayProgress;
@@ -36,6 +37,8 @@ pub(super) struct DiscoveredFacts {
     pub(super) transfer: Option<Arc<dyn Transfer>>,
     /// Since when the ledger has recorded replays. Only an automatic replay needs it.
     pub(super) ledger_start: Option<Timestamp>,
+    /// Set if the run must keep the order of keys, or know which records are outdated.
+    pub(super) history: Option<Arc<HistoryUpdates>>,
     /// The contents of the other failure queues.
     pub(super) depths_before: BTreeMap<String, EarlierMessages>,
 }

@@ -6,9 +6,11 @@ use std::cell::LazyCell;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
+use redrive_replay::dead_letter::broker_rules::record_key;
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::edit::{AppliedEdit, EditRecord};
 use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
+use redrive_replay::kafka::record::RecordPosition;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties, size};
 use redrive_replay::plan::messages::PlanPosition;
@@ -36,6 +38,8 @@ pub(super) struct MessageContent {
     pub(super) cause: Option<u8>,
     /// Its position in an exact plan.
     pub(super) position: Option<PlanPosition>,
+    /// Its id, if it is a record with a key.
+    pub(super) keyed_record: Option<RecordPosition>,
     /// The message to publish; `None` for a discard that keeps no original, and while the publish is in flight.
     pub(super) outgoing: Option<Arc<PendingPublish>>,
     /// The message as it was read, without its body.
@@ -229,6 +233,7 @@ impl Classification {
             cause,
             fingerprint: Some(fingerprint),
             position,
+            keyed_record: keyed_record(&message.properties),
             original,
             ..MessageContent::default()
         };
@@ -326,6 +331,11 @@ fn stable_name(properties: &Properties) -> Option<String> {
     let sequence =
         || BrokerView::of(properties).dlq_sequence().map(|sequence| format!("DLQ sequence {sequence}"));
     properties.message_id.clone().or_else(sequence)
+}
+
+fn keyed_record(properties: &Properties) -> Option<RecordPosition> {
+    record_key(properties)?;
+    Some(BrokerView::of(properties).log_position()?.1)
 }
 
 fn without_body(message: &Message) -> Message {

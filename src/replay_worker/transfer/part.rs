@@ -5,12 +5,15 @@ use std::sync::Arc;
 
 use redrive_replay::cause::Cause;
 use redrive_replay::dead_letter::failure::FailureContext;
+use redrive_replay::kafka::record::RecordPosition;
+use redrive_replay::keys::KeyState;
 use redrive_replay::message::Message;
 use redrive_replay::selection::classifier::MessageClassifier;
 
 use super::checklist::SharedChecklist;
 use super::returns::ReturnTracker;
 use crate::brokers::interface::Transfer;
+use crate::replay_worker::keys::HistoryUpdates;
 
 /// The maximum number of causes whose index is remembered.
 const MAX_KNOWN_CAUSES: usize = 1_000;
@@ -31,6 +34,24 @@ pub(super) struct PartTracking {
     pub(super) checklist: Option<SharedChecklist>,
     /// The queues for dead letters that a check counts, in addition to the replayed one.
     pub(super) other_queues: Vec<String>,
+    /// Each check updates it.
+    pub(super) history: Option<Arc<HistoryUpdates>>,
+}
+
+impl PartTracking {
+    /// `record` is the id of a dead letter with a key.
+    pub(super) fn is_outdated(&self, record: RecordPosition) -> bool {
+        let state = self.history.as_ref().and_then(|updates| updates.history.read().state_at(record));
+        matches!(state, Some(KeyState::Outdated(_)))
+    }
+
+    /// Whether the selector for outdated records no longer takes it.
+    pub(super) fn leaves_outdated(&self, record: RecordPosition) -> bool {
+        self.history.as_ref().is_some_and(|updates| {
+            let history = updates.history.read();
+            history.state_at(record).is_some_and(|state| !history.selector.takes(state))
+        })
+    }
 }
 
 impl TransferPart {
@@ -40,8 +61,9 @@ impl TransferPart {
         returns: ReturnTracker,
         checklist: Option<SharedChecklist>,
         other_queues: Vec<String>,
+        history: Option<Arc<HistoryUpdates>>,
     ) -> Self {
-        let tracking = Arc::new(PartTracking { transfer, returns, checklist, other_queues });
+        let tracking = Arc::new(PartTracking { transfer, returns, checklist, other_queues, history });
         Self { classifier, causes: None, tracking }
     }
 

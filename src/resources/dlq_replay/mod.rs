@@ -10,6 +10,7 @@ mod derived_pace;
 mod edit;
 mod groups;
 mod max_rate;
+mod outdated;
 mod plan;
 mod policy_needs;
 mod run;
@@ -28,7 +29,7 @@ pub use run::RunName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use status::*;
-pub use stayed::{StayReason, StayedMessages};
+pub(crate) use stayed::{StayReason, StayedMessages};
 
 use super::conditions::{Condition, ReplayCondition, ReplayReason};
 use super::selection::{Selection, deserialize_selection};

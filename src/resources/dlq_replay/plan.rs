@@ -42,6 +42,7 @@ impl From<PlannedReplay> for ReplayPlan {
             exact: None,
             cut_off: None,
             end_offsets: None,
+            keys: None,
             for_review: false,
             made: now(),
             in_queue: count(plan.in_queue),

@@ -182,6 +182,9 @@ pub(crate) struct ReplayPlan {
     pub route_count: i64,
     /// Messages that can't be told apart by their replay id.
     pub colliding_ids: i64,
+    /// On Kafka: what the work topic shows about the keys of the matching records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keys: Option<PlannedKeys>,
     /// What the checks found.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "atomic"))]
@@ -189,6 +192,17 @@ pub(crate) struct ReplayPlan {
     /// The expected duration at the configured pace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_duration: Option<Duration>,
+}
+
+/// Numbers of matching records.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct PlannedKeys {
+    /// Records whose key has a newer record that has not failed.
+    pub outdated: i64,
+    /// Records for which that is unknown. The findings have the reasons.
+    pub unknown: i64,
+    /// Records that move after another matching record with their key.
+    pub following: i64,
 }
 
 /// Where the partitions of a topic ended when the plan was made.
@@ -412,6 +426,9 @@ pub(crate) struct ReplayProgress {
     pub unmovable_messages: Vec<String>,
     /// Messages that were skipped on purpose: an unknown origin, or too many replays.
     pub skipped: i64,
+    /// Moved records whose key had a newer record. Only recovery on Kafka counts them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replayed_outdated: Option<i64>,
     /// Messages that may have been published twice.
     pub duplicates_possible: i64,
     /// Messages that arrived after the end marker and may have moved with an unfinished batch at a crash.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// Planned messages that have stayed for the same reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct StayedMessages {
+pub(crate) struct StayedMessages {
     /// Why they have stayed.
     pub reason: StayReason,
     /// The number of messages.
@@ -15,7 +15,7 @@ pub struct StayedMessages {
 
 /// Why a planned message is still in its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-pub enum StayReason {
+pub(crate) enum StayReason {
     /// It is beyond select.limit, or the limit of the approval.
     AboveLimit,
     /// It has reached maxReplaysPerMessage.
@@ -34,6 +34,8 @@ pub enum StayReason {
     NotReached,
     /// The queue could not be read at the end, so the message may have left it.
     Unchecked,
+    /// It no longer matches select.outdated, as if its key has got a newer record since the plan. Only on Kafka.
+    Outdated,
 }
 
 impl StayReason {
@@ -52,6 +54,7 @@ impl StayReason {
                     words.messages
                 )
             }
+            Self::Outdated => "the later records of their key have changed since the plan".to_owned(),
             Self::NotReached => "not reached before the end".to_owned(),
             Self::Unchecked => format!("not verified, as the {} could not be read to its end", words.queue),
         }

@@ -18,7 +18,7 @@ const HEADER_TWICE: &str = "two fields name the same header: keep one of them";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = admission_rules()))]
-pub struct FrameworkHeaders {
+pub(crate) struct FrameworkHeaders {
     /// The header with the error's type or code. Statuses and metrics show its values, unless they contain whitespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "rules::application_header")]
@@ -47,10 +47,15 @@ pub struct FrameworkHeaders {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "rules::application_header")]
     pub partition: Option<String>,
+    /// The header with the offset at which a Kafka record failed, as digits or as eight big-endian bytes. With the partition,
+    /// it shows which records are outdated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "rules::application_header")]
+    pub offset: Option<String>,
 }
 
 impl FrameworkHeaders {
-    fn columns(&self) -> [(FrameworkColumn, Option<&String>); 7] {
+    fn columns(&self) -> [(FrameworkColumn, Option<&String>); 8] {
         [
             (FrameworkColumn::ErrorType, self.error_type.as_ref()),
             (FrameworkColumn::ErrorMessage, self.error_message.as_ref()),
@@ -59,6 +64,7 @@ impl FrameworkHeaders {
             (FrameworkColumn::FailureTime, self.failure_time.as_ref()),
             (FrameworkColumn::RetryCount, self.retry_count.as_ref()),
             (FrameworkColumn::Partition, self.partition.as_ref()),
+            (FrameworkColumn::Offset, self.offset.as_ref()),
         ]
     }
 

@@ -34,6 +34,7 @@ const RECOVERY_FIELDS: [(&str, &[&str]); 2] = [
             "messageIds",
             "newerThan",
             "olderThan",
+            "outdated",
             "scanLimit",
         ],
     ),
@@ -41,7 +42,9 @@ const RECOVERY_FIELDS: [(&str, &[&str]); 2] = [
 
 const MAX_TOPIC_NAME: usize = 249;
 
-const PARTITION_WITHOUT_KAFKA: &str = "frameworkHeaders.partition applies only to Kafka: leave it out";
+/// The fields that no other broker has, each below its parent.
+const KAFKA_FIELDS: [(&str, &str); 3] =
+    [("frameworkHeaders", "partition"), ("frameworkHeaders", "offset"), ("recovery.select", "outdated")];
 const INVALID_TOPIC: &str = "is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don't start with two underscores";
 const LONG_LEDGER: &str =
     "the ledger's default name would be longer than 249 characters: set broker.kafka.ledgerTopic";
@@ -50,8 +53,14 @@ const TOPIC_TWICE: &str = "the work topic, dead-letter topic, replayTopic, ledge
 /// Adds the rules to the schema of a spec.
 pub(super) fn add_rules(spec: &mut Schema) {
     RULES.add_to(spec, topic_rules());
-    let partition = format!("has(self.broker.kafka) || !({})", has("frameworkHeaders.partition"));
-    schema::push_rules(spec, &[(&partition, PARTITION_WITHOUT_KAFKA)]);
+    for (parent, field) in KAFKA_FIELDS {
+        let rule = format!("has(self.broker.kafka) || !({})", has(&format!("{parent}.{field}")));
+        schema::push_rules(spec, &[(&rule, &describe_kafka_field(parent, field))]);
+    }
+}
+
+fn describe_kafka_field(parent: &str, field: &str) -> String {
+    format!("{parent}.{field} applies only to Kafka: leave it out")
 }
 
 fn topic_rules() -> Vec<(String, String)> {
@@ -89,8 +98,13 @@ fn is_topic_name(name: &str) -> bool {
 impl RetryPipelineSpec {
     pub(super) fn kafka_violations(&self, written: &Value) -> Vec<Problem> {
         let Some(kafka) = self.broker.kafka() else {
-            let partition = written["frameworkHeaders"]["partition"].as_str();
-            return Vec::from_iter(partition.map(|_| problem("frameworkHeaders", PARTITION_WITHOUT_KAFKA)));
+            let is_written = |(parent, field): &(&str, &str)| {
+                parent.split('.').fold(written, |value, name| &value[name])[field].is_string()
+            };
+            let fields = KAFKA_FIELDS.into_iter().filter(is_written);
+            return fields
+                .map(|(parent, field)| problem(parent, &describe_kafka_field(parent, field)))
+                .collect();
         };
         let mut problems = RULES.violations(self, written);
         if let Some(why) = kafka.consumer_group.as_ref().and_then(|group| names::problem("the group", group))

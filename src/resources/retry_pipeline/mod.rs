@@ -26,7 +26,7 @@ mod usability;
 pub use broker::Broker;
 pub use dead_letter::*;
 pub use drift::*;
-pub use framework_headers::*;
+pub(crate) use framework_headers::*;
 pub use kafka::{KafkaBroker, RecordedLedger};
 use kube::CustomResource;
 pub use message_key::*;

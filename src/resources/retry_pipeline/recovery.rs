@@ -169,7 +169,8 @@ impl RecoveryStatus {
 /// Messages that recovery has given up for one reason.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GivenUpMessages {
-    /// NoAttemptLeft, Poison, TooOld, BeforeLedger, UnknownAge, DeliveryLimit, NotSelected, Unmovable or Incompatible.
+    /// NoAttemptLeft, Poison, TooOld, BeforeLedger, UnknownAge, DeliveryLimit, NotSelected, Unmovable, Incompatible,
+    /// Outdated or PossiblyOutdated.
     #[schemars(length(max = 64))]
     pub reason: String,
     /// The number of messages.

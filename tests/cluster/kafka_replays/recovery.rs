@@ -3,6 +3,7 @@
 use kube::api::ListParams;
 use redrive::api::RetryPipeline;
 use redrive_testkit::kafka::TestRecord;
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::scene::{KafkaScene, numbered};
@@ -121,5 +122,54 @@ async fn key_without_a_recorded_partition_blocks_recovery_and_needs_an_approval(
     assert!(status["message"].to_string().contains("recovery needs a replayTopic"), "{status}");
     scene.world.replay("fix", json!({})).await;
     scene.world.until_phase("fix", "AwaitingApproval").await;
+    scene.world.leave().await;
+}
+
+/// Fails `address-a` and `name-a`. The key of the first then gets a newer record. Returns the pipeline's last status.
+async fn recover_outdated_record(scene: &mut KafkaScene, select: Value) -> Value {
+    let failing = ["address-a", "name-a"].map(str::to_owned);
+    scene.start(json!({"recovery": {"delays": ["5s"], "select": select}})).await;
+    let records = [("address", "a"), ("name", "a"), ("address", "b")];
+    let records = records.map(|(key, value)| TestRecord::new(format!("{key}-{value}")).key(key));
+    scene.kafka.produce(&scene.work, &records).await;
+    let mut failed = scene.kafka.records(&scene.work).await;
+    failed.retain(|record| failing.contains(&record.text()));
+    let fail = |record: TestRecord| {
+        record.failed_in_spring(&scene.work, &scene.group, "java.io.IOException", "no answer")
+    };
+    scene.kafka.consume(&scene.group, &scene.work, None).await;
+    scene.kafka.produce(&scene.dead_letters, &Vec::from_iter(failed.into_iter().map(fail))).await;
+    let has_ended = |status: &Value| {
+        status["replay"].is_string() && (status["state"] == "Idle" || status["reason"] == "GivenUp")
+    };
+    until_recovery(scene, "has ended", has_ended).await
+}
+
+#[rstest]
+#[case::by_the_selector("delete", json!({"outdated": "Exclude"}))]
+#[case::on_a_compacted_target("compact", json!(null))]
+#[tokio::test]
+async fn recovery_gives_up_an_outdated_record(#[case] cleanup: &str, #[case] select: Value) {
+    let mut scene = KafkaScene::new(&format!("kafka-outdated-{cleanup}")).await;
+    scene.kafka.set_config(&scene.work, "cleanup.policy", cleanup).await;
+
+    let status = recover_outdated_record(&mut scene, select).await;
+
+    assert_eq!((&status["givenUpBecause"][0]["reason"], &status["givenUp"]), (&json!("Outdated"), &json!(1)));
+    assert_eq!(scene.values(&scene.work).await, ["address-a", "address-b", "name-a", "name-a"]);
+    scene.world.assert_no_event("orders", "OutdatedRecordsReplayed").await;
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn recovery_that_moves_an_outdated_record_warns_and_check_asks_for_a_decision() {
+    let mut scene = KafkaScene::new("kafka-outdated").await;
+
+    recover_outdated_record(&mut scene, json!(null)).await;
+
+    let event = scene.world.until_event("orders", "OutdatedRecordsReplayed").await;
+    assert!(event.contains("has moved 1 record whose key had a newer record"), "{event}");
+    assert_eq!(scene.values(&scene.work).await, ["address-a", "address-a", "address-b", "name-a", "name-a"]);
+    assert!(scene.command(&["check", "orders"], 0).await.contains("recovery.select.outdated"));
     scene.world.leave().await;
 }

@@ -10,6 +10,7 @@ mod logs;
 mod moves;
 mod progress;
 mod reads;
+mod records;
 mod results;
 #[cfg(feature = "service-tests")]
 mod streams;
@@ -141,6 +142,7 @@ contract! {
         logs::record_with_a_named_offset_is_the_only_one_read_and_its_return_is_counted,
         logs::read_ends_when_it_has_found_its_plan,
         logs::counters_follow_the_commits_of_the_consumer_group,
+        records::work_topic_keeps_finished_records_at_their_offsets,
     }
     // SQS has no locks, length limits or counters of deliveries.
     leases {

@@ -82,7 +82,7 @@ fn recovery_takes_the_age_from_the_named_header() {
     let mut classifier = custom_classifier(&json!({"recovery": {"delays": ["1m"], "othersSucceed": false}}));
     let mut census = DeadLetterCensus::default();
     for time in [FENCE.time - 600_000, 1_000_000_000] {
-        census.add(with_headers(&json!({"at": time})), false, &mut classifier, FENCE.time);
+        census.add(with_headers(&json!({"at": time})), false, None, &mut classifier, FENCE.time);
     }
     assert_eq!((census.count.due, census.count.given_up, census.undated.len()), (1, 1, 0));
 }

@@ -48,7 +48,7 @@ fn count<'a>(
 ) -> RecoveryCount {
     let Replay(mut classifier, _) = Replay::new(spec, Some(false), now);
     let mut census = DeadLetterCensus::default();
-    messages.into_iter().for_each(|message| census.add(message.clone(), false, &mut classifier, now));
+    messages.into_iter().for_each(|message| census.add(message.clone(), false, None, &mut classifier, now));
     census.count
 }
 

@@ -428,6 +428,16 @@ spec:
                       rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
                     - message: 'Redrive or the broker manages this header: leave it out'
                       rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
+                  offset:
+                    description: The header with the offset at which a Kafka record failed, as digits or as eight big-endian bytes. With the partition, it shows which records are outdated.
+                    maxLength: 127
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: a header's name has 1 to 127 bytes, and no control characters
+                      rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
+                    - message: 'Redrive or the broker manages this header: leave it out'
+                      rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
                   partition:
                     description: The header with the partition in which a Kafka record failed, as digits or as four big-endian bytes.
                     maxLength: 127
@@ -471,9 +481,9 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: 'no header is named: write at least one, such as errorMessage: x-failure-reason'
-                  rule: has(self.errorType) || has(self.errorMessage) || has(self.stackTrace) || has(self.workQueue) || has(self.failureTime) || has(self.retryCount) || has(self.partition)
+                  rule: has(self.errorType) || has(self.errorMessage) || has(self.stackTrace) || has(self.workQueue) || has(self.failureTime) || has(self.retryCount) || has(self.partition) || has(self.offset)
                 - message: 'two fields name the same header: keep one of them'
-                  rule: (!has(self.errorType) || !has(self.errorMessage) || self.errorType != self.errorMessage) && (!has(self.errorType) || !has(self.stackTrace) || self.errorType != self.stackTrace) && (!has(self.errorType) || !has(self.workQueue) || self.errorType != self.workQueue) && (!has(self.errorType) || !has(self.failureTime) || self.errorType != self.failureTime) && (!has(self.errorType) || !has(self.retryCount) || self.errorType != self.retryCount) && (!has(self.errorType) || !has(self.partition) || self.errorType != self.partition) && (!has(self.errorMessage) || !has(self.stackTrace) || self.errorMessage != self.stackTrace) && (!has(self.errorMessage) || !has(self.workQueue) || self.errorMessage != self.workQueue) && (!has(self.errorMessage) || !has(self.failureTime) || self.errorMessage != self.failureTime) && (!has(self.errorMessage) || !has(self.retryCount) || self.errorMessage != self.retryCount) && (!has(self.errorMessage) || !has(self.partition) || self.errorMessage != self.partition) && (!has(self.stackTrace) || !has(self.workQueue) || self.stackTrace != self.workQueue) && (!has(self.stackTrace) || !has(self.failureTime) || self.stackTrace != self.failureTime) && (!has(self.stackTrace) || !has(self.retryCount) || self.stackTrace != self.retryCount) && (!has(self.stackTrace) || !has(self.partition) || self.stackTrace != self.partition) && (!has(self.workQueue) || !has(self.failureTime) || self.workQueue != self.failureTime) && (!has(self.workQueue) || !has(self.retryCount) || self.workQueue != self.retryCount) && (!has(self.workQueue) || !has(self.partition) || self.workQueue != self.partition) && (!has(self.failureTime) || !has(self.retryCount) || self.failureTime != self.retryCount) && (!has(self.failureTime) || !has(self.partition) || self.failureTime != self.partition) && (!has(self.retryCount) || !has(self.partition) || self.retryCount != self.partition)
+                  rule: (!has(self.errorType) || !has(self.errorMessage) || self.errorType != self.errorMessage) && (!has(self.errorType) || !has(self.stackTrace) || self.errorType != self.stackTrace) && (!has(self.errorType) || !has(self.workQueue) || self.errorType != self.workQueue) && (!has(self.errorType) || !has(self.failureTime) || self.errorType != self.failureTime) && (!has(self.errorType) || !has(self.retryCount) || self.errorType != self.retryCount) && (!has(self.errorType) || !has(self.partition) || self.errorType != self.partition) && (!has(self.errorType) || !has(self.offset) || self.errorType != self.offset) && (!has(self.errorMessage) || !has(self.stackTrace) || self.errorMessage != self.stackTrace) && (!has(self.errorMessage) || !has(self.workQueue) || self.errorMessage != self.workQueue) && (!has(self.errorMessage) || !has(self.failureTime) || self.errorMessage != self.failureTime) && (!has(self.errorMessage) || !has(self.retryCount) || self.errorMessage != self.retryCount) && (!has(self.errorMessage) || !has(self.partition) || self.errorMessage != self.partition) && (!has(self.errorMessage) || !has(self.offset) || self.errorMessage != self.offset) && (!has(self.stackTrace) || !has(self.workQueue) || self.stackTrace != self.workQueue) && (!has(self.stackTrace) || !has(self.failureTime) || self.stackTrace != self.failureTime) && (!has(self.stackTrace) || !has(self.retryCount) || self.stackTrace != self.retryCount) && (!has(self.stackTrace) || !has(self.partition) || self.stackTrace != self.partition) && (!has(self.stackTrace) || !has(self.offset) || self.stackTrace != self.offset) && (!has(self.workQueue) || !has(self.failureTime) || self.workQueue != self.failureTime) && (!has(self.workQueue) || !has(self.retryCount) || self.workQueue != self.retryCount) && (!has(self.workQueue) || !has(self.partition) || self.workQueue != self.partition) && (!has(self.workQueue) || !has(self.offset) || self.workQueue != self.offset) && (!has(self.failureTime) || !has(self.retryCount) || self.failureTime != self.retryCount) && (!has(self.failureTime) || !has(self.partition) || self.failureTime != self.partition) && (!has(self.failureTime) || !has(self.offset) || self.failureTime != self.offset) && (!has(self.retryCount) || !has(self.partition) || self.retryCount != self.partition) && (!has(self.retryCount) || !has(self.offset) || self.retryCount != self.offset) && (!has(self.partition) || !has(self.offset) || self.partition != self.offset)
               mergePolicy:
                 description: 'For an External source that has a policy of its own: true merges the keys of that policy into Redrive''s policy until the pipeline is deleted, false (default) refuses the pipeline. Only on RabbitMQ.'
                 type: boolean
@@ -744,6 +754,14 @@ spec:
                         x-kubernetes-validations:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
+                      outdated:
+                        description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include (default) selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown.'
+                        enum:
+                        - Include
+                        - Exclude
+                        - Only
+                        nullable: true
+                        type: string
                       reasons:
                         description: 'Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit. Only on RabbitMQ.'
                         items:
@@ -1472,6 +1490,10 @@ spec:
               rule: '!has(self.broker.kafka) || !(has(self.vhost))'
             - message: 'frameworkHeaders.partition applies only to Kafka: leave it out'
               rule: has(self.broker.kafka) || !(has(self.frameworkHeaders) && has(self.frameworkHeaders.partition))
+            - message: 'frameworkHeaders.offset applies only to Kafka: leave it out'
+              rule: has(self.broker.kafka) || !(has(self.frameworkHeaders) && has(self.frameworkHeaders.offset))
+            - message: 'recovery.select.outdated applies only to Kafka: leave it out'
+              rule: has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.outdated))
             - message: 'on SQS the application owns its queues: set source.ownership and deadLetter.ownership to External'
               rule: '!has(self.broker.sqs) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'' && has(self.deadLetter) && has(self.deadLetter.ownership) && self.deadLetter.ownership == ''External'''
             - message: 'on SQS, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others'
@@ -2376,7 +2398,7 @@ spec:
                           format: int64
                           type: integer
                         reason:
-                          description: NoAttemptLeft, Poison, TooOld, BeforeLedger, UnknownAge, DeliveryLimit, NotSelected, Unmovable or Incompatible.
+                          description: NoAttemptLeft, Poison, TooOld, BeforeLedger, UnknownAge, DeliveryLimit, NotSelected, Unmovable, Incompatible, Outdated or PossiblyOutdated.
                           maxLength: 64
                           type: string
                         remedy:

@@ -174,10 +174,10 @@ pub(crate) fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: 
     }
 }
 
-/// Keeps what the publisher needs of the user's row, which it does not know.
-pub(super) fn keep_custom_origin(message: &mut Message, frameworks: &FrameworkTable) {
+/// Keeps the parts of the origin that the publisher and later replays need. The publisher does not know the user's row.
+pub(super) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
     match BrokerKind::of(&message.properties) {
-        BrokerKind::Kafka => kafka::keep_custom_source(message, frameworks),
+        BrokerKind::Kafka => kafka::keep_origin(message, frameworks),
         BrokerKind::Nats => nats_origin::restore_subject(message, frameworks),
         BrokerKind::RabbitMq | BrokerKind::Sqs => {}
     }

@@ -1,6 +1,6 @@
 //! Prepares a dead letter for its consumer: it must reach its handler with fresh retries, and be kept if it fails again.
 
-use crate::dead_letter::broker_rules::{keep_custom_origin, prepare_replay};
+use crate::dead_letter::broker_rules::{keep_origin, prepare_replay};
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
@@ -118,7 +118,7 @@ impl ConsumerPreparation<'_> {
     /// Applies every possible change, and returns the first incompatibility.
     pub(crate) fn prepare(&self, message: &mut Message) -> Option<IncompatibleFormat> {
         let frameworks = self.context.frameworks;
-        keep_custom_origin(message, frameworks);
+        keep_origin(message, frameworks);
         frameworks.reset_custom_counter(message);
         let is_exact = remove_custom_wrappers(message, frameworks);
         let mut found = unwrap_envelopes(message).or((!is_exact).then_some((

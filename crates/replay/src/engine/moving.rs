@@ -1,5 +1,6 @@
 //! A pass while it publishes.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use super::{Engine, EngineCommand, EnginePhase, PassEnd, PassNotice, Tag};
@@ -42,6 +43,16 @@ impl Engine {
         }
         for tag in std::mem::take(&mut self.flow.waiting) {
             match self.pass.groups.get(&tag).is_some_and(|group| is_held(*group)) {
+                true => self.pass.hold(tag, &mut self.outbox),
+                false => self.flow.waiting.push_back(tag),
+            }
+        }
+    }
+
+    /// Leaves these messages in the queue, unless they are published already.
+    pub(crate) fn hold_waiting(&mut self, tags: &HashSet<Tag>) {
+        for tag in std::mem::take(&mut self.flow.waiting) {
+            match tags.contains(&tag) {
                 true => self.pass.hold(tag, &mut self.outbox),
                 false => self.flow.waiting.push_back(tag),
             }

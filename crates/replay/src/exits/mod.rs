@@ -148,6 +148,8 @@ pub struct ExitQuery {
     pub has_own_retries: bool,
     /// Whether the replayed queue needs room for a duplicate of each message in flight.
     pub reserves_duplicate_room: bool,
+    /// Whether the run moves only records whose keys have no newer record in the target.
+    pub allows_compaction: bool,
     /// `None` while the plan is being made.
     pub planned: Option<PlannedRoutes>,
     pub accepted: BTreeSet<ExitKind>,
@@ -169,6 +171,7 @@ impl ExitQuery {
             originals_queue: None,
             has_own_retries: false,
             reserves_duplicate_room: false,
+            allows_compaction: false,
             planned: None,
             set_headers: Vec::new(),
             accepted: BTreeSet::new(),

@@ -26,6 +26,7 @@ pub enum FrameworkColumn {
     Partition,
     /// The event inside a wrapper.
     Payload,
+    Offset,
 }
 
 impl FrameworkColumn {
@@ -40,6 +41,7 @@ impl FrameworkColumn {
             Self::RetryCount => "retryCount",
             Self::Partition => "partition",
             Self::Payload => "payload",
+            Self::Offset => "offset",
         }
     }
 }
@@ -87,7 +89,7 @@ impl FrameworkTable {
     /// The fields by which a wrapper differs from an event: those of its error, or else all that the row names.
     pub(crate) fn wrapper_marks(&self) -> Vec<&str> {
         use FrameworkColumn::{
-            ErrorMessage, ErrorType, FailureTime, Partition, RetryCount, StackTrace, WorkQueue,
+            ErrorMessage, ErrorType, FailureTime, Offset, Partition, RetryCount, StackTrace, WorkQueue,
         };
         let pointers = |columns: &[FrameworkColumn]| {
             Vec::from_iter(
@@ -99,7 +101,7 @@ impl FrameworkTable {
         };
         let of_error = pointers(&[ErrorType, ErrorMessage, StackTrace]);
         if of_error.is_empty() {
-            pointers(&[WorkQueue, FailureTime, RetryCount, Partition])
+            pointers(&[WorkQueue, FailureTime, RetryCount, Partition, Offset])
         } else {
             of_error
         }

@@ -8,9 +8,15 @@ use crate::message::{HeaderValue, Properties};
 /// The start of the names of Quarkus's headers, if it writes this one before the inherited ones.
 fn prepended_family(name: &str) -> Option<&'static str> {
     match name.strip_prefix("delayed-retry-") {
-        Some("exception-class-name" | "reason" | "cause-class-name" | "cause" | "topic" | "partition") => {
-            Some("delayed-retry-")
-        }
+        Some(
+            "exception-class-name"
+            | "reason"
+            | "cause-class-name"
+            | "cause"
+            | "topic"
+            | "partition"
+            | "offset",
+        ) => Some("delayed-retry-"),
         _ => name.starts_with("dead-letter-").then_some("dead-letter-"),
     }
 }
@@ -34,7 +40,7 @@ fn find_newest<'a>(properties: &'a Properties, name: &str) -> Option<OrderedValu
     else {
         return Some(OrderedValue::Shown);
     };
-    if matches!(name, "delayed-retry-topic" | "delayed-retry-partition") {
+    if matches!(name, "delayed-retry-topic" | "delayed-retry-partition" | "delayed-retry-offset") {
         return find_before_retries(record, name);
     }
     // Each failure has a reason, but only some have a cause.

@@ -13,11 +13,13 @@ use super::{FieldLocations, FrameworkFormat};
 pub(crate) struct RecordColumns {
     /// The header with the partition of the failed record.
     pub partition: Option<&'static str>,
+    /// The header with its offset.
+    pub offset: Option<&'static str>,
     /// The headers that can have the group of the failed consumer.
     pub groups: &'static [&'static str],
     /// The header with the key of the failed record, if the dead letter has another.
     pub key: Option<&'static str>,
-    pub(super) placement: HeaderPlacement,
+    pub placement: HeaderPlacement,
     /// The progress through retry topics. A replayed record that keeps it gets one attempt.
     pub retry_topics: FieldLocations,
     /// Whether the counter of attempts includes the next one.
@@ -30,7 +32,7 @@ pub(crate) struct RecordColumns {
 
 /// Where a writer puts its headers among the inherited ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum HeaderPlacement {
+pub(crate) enum HeaderPlacement {
     Appended,
     /// It appends its error, and keeps an origin that the record has already.
     OriginOnce,
@@ -98,6 +100,7 @@ pub fn is_body_copy(header: &str) -> bool {
 
 const NO_COLUMNS: RecordColumns = RecordColumns {
     partition: None,
+    offset: None,
     groups: &[],
     key: None,
     placement: HeaderPlacement::Appended,
@@ -124,6 +127,7 @@ const SPRING_KAFKA: FrameworkFormat = FrameworkFormat {
     exported: &["kafka_dlt-"],
     record: Some(RecordColumns {
         partition: Some("kafka_dlt-original-partition"),
+        offset: Some("kafka_dlt-original-offset"),
         groups: &["kafka_dlt-original-consumer-group"],
         ..NO_COLUMNS
     }),
@@ -146,6 +150,7 @@ const SPRING_RETRY_TOPICS: FrameworkFormat = FrameworkFormat {
     exported: &["kafka_original-", "kafka_exception-", "kafka_key-exception-", "retry_topic-"],
     record: Some(RecordColumns {
         partition: Some("kafka_original-partition"),
+        offset: Some("kafka_original-offset"),
         groups: &["kafka_original-consumer-group", "kafka_dlt-original-consumer-group"],
         placement: HeaderPlacement::OriginOnce,
         retry_topics: &[
@@ -172,7 +177,11 @@ const SPRING_CLOUD_STREAM: FrameworkFormat = FrameworkFormat {
     exception: &[Header("x-exception-stacktrace")],
     work_queue: &[Header("x-original-topic")],
     exported: &["x-exception-", "x-original-partition", "x-original-offset", "x-original-timestamp"],
-    record: Some(RecordColumns { partition: Some("x-original-partition"), ..NO_COLUMNS }),
+    record: Some(RecordColumns {
+        partition: Some("x-original-partition"),
+        offset: Some("x-original-offset"),
+        ..NO_COLUMNS
+    }),
     ..EMPTY
 };
 
@@ -187,6 +196,7 @@ const CONNECT: FrameworkFormat = FrameworkFormat {
     exported: &["__connect.errors."],
     record: Some(RecordColumns {
         partition: Some("__connect.errors.partition"),
+        offset: Some("__connect.errors.offset"),
         copies_timestamp: true,
         ..NO_COLUMNS
     }),
@@ -203,6 +213,7 @@ const STREAMS: FrameworkFormat = FrameworkFormat {
     exported: &["__streams.errors."],
     record: Some(RecordColumns {
         partition: Some("__streams.errors.partition"),
+        offset: Some("__streams.errors.offset"),
         copies_timestamp: true,
         ..NO_COLUMNS
     }),
@@ -219,6 +230,7 @@ const SHARE_GROUPS: FrameworkFormat = FrameworkFormat {
     exported: &["__dlq.errors."],
     record: Some(RecordColumns {
         partition: Some("__dlq.errors.partition"),
+        offset: Some("__dlq.errors.offset"),
         groups: &["__dlq.errors.group"],
         may_omit_content: true,
         ..NO_COLUMNS
@@ -240,7 +252,11 @@ const QUARKUS: FrameworkFormat = FrameworkFormat {
         "dead-letter-partition",
         "dead-letter-offset",
     ],
-    record: Some(RecordColumns { partition: Some("dead-letter-partition"), ..UNORDERED }),
+    record: Some(RecordColumns {
+        partition: Some("dead-letter-partition"),
+        offset: Some("dead-letter-offset"),
+        ..UNORDERED
+    }),
     ..EMPTY
 };
 
@@ -255,6 +271,7 @@ const QUARKUS_RETRIES: FrameworkFormat = FrameworkFormat {
     exported: &["delayed-retry-"],
     record: Some(RecordColumns {
         partition: Some("delayed-retry-partition"),
+        offset: Some("delayed-retry-offset"),
         retry_topics: &[
             Header("delayed-retry-count"),
             Header("delayed-retry-original-timestamp"),
@@ -270,7 +287,11 @@ const WATERMILL_ON_KAFKA: FrameworkFormat =
 
 const WOLVERINE_ON_KAFKA: FrameworkFormat = FrameworkFormat {
     exported: &["original-partition", "original-offset"],
-    record: Some(RecordColumns { partition: Some("original-partition"), ..UNORDERED }),
+    record: Some(RecordColumns {
+        partition: Some("original-partition"),
+        offset: Some("original-offset"),
+        ..UNORDERED
+    }),
     ..WOLVERINE
 };
 
@@ -289,6 +310,7 @@ const KARAFKA: FrameworkFormat = FrameworkFormat {
     ],
     record: Some(RecordColumns {
         partition: Some("source_partition"),
+        offset: Some("source_offset"),
         key: Some("source_key"),
         groups: &["source_consumer_group"],
         ..NO_COLUMNS
@@ -311,6 +333,7 @@ const OLD_KARAFKA: FrameworkFormat = FrameworkFormat {
     ],
     record: Some(RecordColumns {
         partition: Some("original_partition"),
+        offset: Some("original_offset"),
         groups: &["original_consumer_group"],
         key: Some("original_key"),
         ..NO_COLUMNS
@@ -325,7 +348,11 @@ const DJANGO_KAFKA: FrameworkFormat = FrameworkFormat {
     exception: &[Header("DEAD_LETTER_DETAIL")],
     work_queue: &[Header("DEAD_LETTER_MESSAGE_TOPIC")],
     exported: &["DEAD_LETTER_MESSAGE_"],
-    record: Some(RecordColumns { partition: Some("DEAD_LETTER_MESSAGE_PARTITION"), ..NO_COLUMNS }),
+    record: Some(RecordColumns {
+        partition: Some("DEAD_LETTER_MESSAGE_PARTITION"),
+        offset: Some("DEAD_LETTER_MESSAGE_OFFSET"),
+        ..NO_COLUMNS
+    }),
     ..EMPTY
 };
 
@@ -343,7 +370,11 @@ const ARROYO: FrameworkFormat = FrameworkFormat {
     name: "Arroyo",
     markers: &[HeaderPrefix("original_partition")],
     exported: &["original_partition", "original_offset"],
-    record: Some(RecordColumns { partition: Some("original_partition"), ..NO_COLUMNS }),
+    record: Some(RecordColumns {
+        partition: Some("original_partition"),
+        offset: Some("original_offset"),
+        ..NO_COLUMNS
+    }),
     ..EMPTY
 };
 

@@ -23,7 +23,7 @@ pub(crate) use self::kafka_headers::newest_value;
 use self::kafka_table::RECORD_FRAMEWORKS;
 pub use self::kafka_table::is_body_copy;
 pub(crate) use self::kafka_table::{
-    RecordColumns, binary_number_bytes, is_deserialization_header, is_record_error_text,
+    HeaderPlacement, RecordColumns, binary_number_bytes, is_deserialization_header, is_record_error_text,
 };
 use self::kafka_writer::is_inherited_topic;
 pub(crate) use self::kafka_writer::{all_record_rows, match_record_rows, record_rows};

@@ -66,6 +66,9 @@ fn locations(row: &FrameworkFormat, column: FrameworkColumn) -> Vec<FieldLocatio
         FrameworkColumn::Partition => {
             Vec::from_iter(row.record.and_then(|columns| columns.partition).map(FieldLocation::Header))
         }
+        FrameworkColumn::Offset => {
+            Vec::from_iter(row.record.and_then(|columns| columns.offset).map(FieldLocation::Header))
+        }
         FrameworkColumn::RetryCount => {
             let counters = row.retry_state.iter().filter(|state| !row.work_queue.contains(state));
             counters.copied().chain(row.attempts.map(|(counter, _)| counter)).collect()
@@ -84,6 +87,7 @@ fn guess_record_column(header: &str) -> Option<FrameworkColumn> {
     let column = match words.next()? {
         "topic" | "subject" => FrameworkColumn::WorkQueue,
         "partition" | "part" => FrameworkColumn::Partition,
+        "offset" => FrameworkColumn::Offset,
         _ => return None,
     };
     let names_origin =

@@ -86,6 +86,8 @@ pub enum StoryEventKind {
     Restored,
     /// It is in a queue again after a move, and nothing records why.
     Reappeared,
+    /// Its key has got a newer record that has not failed.
+    Superseded,
 }
 
 /// Who has moved a message, as far as that is known.
@@ -171,6 +173,7 @@ impl StoryEvent {
             StoryEventKind::Removed => "Replayed or discarded: no audit record was found",
             StoryEventKind::Restored => "Restored",
             StoryEventKind::Reappeared => "Restored, or an identical message has stayed",
+            StoryEventKind::Superseded => "Superseded by a newer record with its key",
         }
         .to_owned();
         text.extend(self.actor.requested_by.iter().map(|user| format!(" by {user}")));

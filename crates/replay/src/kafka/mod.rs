@@ -7,3 +7,5 @@ pub mod partitioning;
 pub mod record;
 pub mod topic;
 pub(crate) mod words;
+
+pub use self::names::is_same_group;

@@ -54,6 +54,11 @@ pub(crate) fn is_named_after(dead_letter_topic: &str, work_topic: &str) -> bool 
     list_stems(dead_letter_topic).any(|stem| stem == work_topic)
 }
 
+/// Spring appends the suffix of a retry topic to the name of its group.
+pub fn is_same_group(a: &str, b: &str) -> bool {
+    a == b || retry_delay(a, b).or(retry_delay(b, a)).is_some()
+}
+
 /// `Some` if `topic` is named like a retry topic of `work_topic`. Spring appends the delay in milliseconds, an index or
 /// nothing, so the result is a lower bound.
 pub(crate) fn retry_delay(work_topic: &str, topic: &str) -> Option<Duration> {

@@ -12,6 +12,7 @@ pub(crate) mod kafka_view;
 pub mod missing_target;
 pub(crate) mod publishing;
 pub mod repeats;
+pub mod replay_header;
 pub mod size;
 
 use std::borrow::Cow;

@@ -18,6 +18,7 @@ use crate::dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
 use crate::edit::MessageEdit;
 use crate::exits::OutgoingMessages;
 use crate::framework;
+use crate::keys::{KeyCounts, KeyId, OutdatedSelector};
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, size};
@@ -93,6 +94,7 @@ pub struct SelectionCounter {
     /// Empty unless the run replays a FIFO queue.
     pub groups: SeenGroups,
     discarded_groups: DiscardedGroups,
+    keys: KeyCounts,
     remarks: RemarkCounts,
     ids: Vec<Fingerprint>,
     /// The first selected messages that can move. `staying` has the first that can't.
@@ -119,6 +121,7 @@ impl SelectionCounter {
             broker: BrokerKind::RabbitMq,
             groups: SeenGroups::default(),
             discarded_groups: DiscardedGroups::default(),
+            keys: KeyCounts::default(),
             remarks: RemarkCounts::default(),
             movable: Default::default(),
             staying: Default::default(),
@@ -208,6 +211,7 @@ impl SelectionCounter {
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
         let dead_lettered_by = dead_lettering_queues(&message);
+        let key = self.count_key(&message);
         let decision = self.decide(message, None);
         for remark in self.classifier.take_remarks() {
             self.remarks.add(remark, &decision);
@@ -232,6 +236,7 @@ impl SelectionCounter {
                     return;
                 }
                 list = &mut self.staying;
+                key.into_iter().for_each(|key| self.keys.add_staying(key));
             }
         }
         if list.len() < self.capacity {
@@ -250,6 +255,17 @@ impl SelectionCounter {
             self.ids.push(id);
         }
         self.statistics.add(values);
+    }
+
+    fn count_key(&mut self, message: &Message) -> Option<KeyId> {
+        let history = self.classifier.selection().history()?;
+        self.keys.add(message, &history.read(), self.classifier.target_queue());
+        KeyId::of(message)
+    }
+
+    /// `None` if the plan has not read the history of the keys.
+    pub fn key_counts(&self) -> Option<(&KeyCounts, OutdatedSelector)> {
+        Some((&self.keys, self.classifier.selection().history()?.read().selector))
     }
 
     /// The settings that the broker of the counted messages can't apply.

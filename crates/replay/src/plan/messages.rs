@@ -175,6 +175,13 @@ impl PlanChecklist {
         self.sorted.binary_search_by_key(&fingerprint, |position| self.fingerprint_at(*position)).is_ok()
     }
 
+    /// Whether any message with this fingerprint is within the limit, and has not moved.
+    pub fn may_move(&self, fingerprint: Fingerprint) -> bool {
+        let mut positions =
+            self.sorted[self.search(fingerprint)].iter().map(|index| PlanPosition(*index as usize));
+        positions.any(|position| self.is_within_limit(position) && !self.has_moved(position))
+    }
+
     pub fn count_moved(&self) -> u64 {
         self.moved.iter().map(|bits| u64::from(bits.count_ones())).sum()
     }

@@ -13,6 +13,7 @@ mod finding;
 pub mod full_queue;
 pub mod groups;
 pub mod hash;
+pub mod key_findings;
 pub mod messages;
 pub mod preflight;
 mod remarks;

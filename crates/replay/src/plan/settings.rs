@@ -12,6 +12,7 @@ use crate::exits::planned::PlannedRoutes;
 use crate::exits::{ExitKind, ExitQuery, TargetUse};
 use crate::framework::{FrameworkColumn, FrameworkTable};
 use crate::inspection::key::KeyLocation;
+use crate::keys::OutdatedSelector;
 use crate::message::fingerprint::Fingerprint;
 use crate::plan::messages::PlannedMessages;
 use crate::plan::preflight::RequestedRun;
@@ -41,6 +42,8 @@ pub struct RunSettings {
     pub replay_exchange: Option<String>,
     /// The selection. `CompiledSelection::new` has already accepted these criteria.
     pub criteria: Criteria,
+    /// It applies only to a selection that has the history of the keys.
+    pub outdated: OutdatedSelector,
     pub frameworks: FrameworkTable,
     /// Whether the expression may read bodies.
     pub allow_body: bool,
@@ -94,6 +97,8 @@ pub struct PlannedFacts {
     pub routes: Option<PlannedRoutes>,
     /// The planned groups of a FIFO queue.
     pub groups: Option<Arc<PlannedMessages>>,
+    /// Whether the target is compacted, and the run therefore moves only records that are not outdated.
+    pub allows_compaction: bool,
 }
 
 pub fn without_error_texts(headers: &[String], frameworks: &FrameworkTable) -> Vec<String> {
@@ -169,6 +174,7 @@ impl RunSettings {
             limit_queue: self.rewriting.replay_limit_queue.clone(),
             originals_queue: self.originals_queue().cloned(),
             reserves_duplicate_room: false,
+            allows_compaction: self.planned.allows_compaction,
             has_own_retries: self.external_dlq.is_some(),
             planned: self.planned.routes.clone(),
             accepted: self.accepted_losses.clone(),

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::room::MAX_HOLD;
 use super::{
-    AdaptiveMode, Allowance, Notice, Permit, Policy, PolicyFindings, QueueRead, Situation, SurveyItem,
-    SurveyResult, Wait,
+    AdaptiveMode, Allowance, HeldBackRecords, Notice, Permit, Policy, PolicyFindings, QueueRead, Situation,
+    SurveyItem, SurveyResult, Wait,
 };
 use crate::engine::outcome::ReplayOutcome;
 use crate::engine::{DeliveredMessage, PassEnd};
@@ -14,7 +14,7 @@ use crate::message::fingerprint::Fingerprint;
 use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, ReplayRound, TargetSample};
 use crate::results::progress::FinishedMessages;
 use crate::settings::RunPace;
-use crate::settings::thresholds::{MAX_FAILED_TESTS, TEST_MESSAGES};
+use crate::settings::thresholds::{MAX_FAILED_TESTS, MAX_WAIT, STATISTICS_DELAY, TEST_MESSAGES};
 
 /// Another client can hold messages for a moment. After this many consecutive incomplete reads, the replay stops.
 const MAX_INCOMPLETE_READS: u32 = 5;
@@ -51,6 +51,8 @@ pub(super) struct AdaptiveRounds {
     pace: AdaptivePace,
     stage: RoundStage,
     began: Duration,
+    /// When the last round ended.
+    last_round: Duration,
     /// The messages that earlier workers have moved.
     earlier: u64,
     /// From before the current survey.
@@ -76,6 +78,7 @@ impl AdaptiveRounds {
             pace,
             stage: RoundStage::Surveying,
             began: situation.now,
+            last_round: situation.now,
             earlier: situation.replayed,
             finished: FinishedMessages::default(),
             poison: Vec::new(),
@@ -100,11 +103,17 @@ impl AdaptiveRounds {
             }
             SurveyItem::LastReplay { cause, time } => self.pace.add_replay_time(cause, time),
             SurveyItem::Other => self.pace.add_other(),
+            SurveyItem::FailedKey(_) => {}
         }
     }
 
     /// Only a complete count of the returns permits another round.
-    fn after_survey(&mut self, survey: &SurveyResult, situation: &Situation<'_>) -> RoundStage {
+    fn after_survey(
+        &mut self,
+        survey: &SurveyResult,
+        held: HeldBackRecords,
+        situation: &Situation<'_>,
+    ) -> RoundStage {
         let Situation { now, controls, evidence, facts, replayed, .. } = *situation;
         self.findings.returned = self.findings.returned.max(survey.returned.at_least());
         if let Some(why) = survey.returned.gap() {
@@ -139,7 +148,16 @@ impl AdaptiveRounds {
                 replayed_before: replayed,
                 ..OpenRound::default()
             }),
-            AdaptiveStep::End { left, .. } => self.end_rounds(left, survey.returned.at_least(), situation),
+            AdaptiveStep::End { unfinished: 0, .. }
+                if held.awaiting_result > 0
+                    && now < self.last_round + MAX_WAIT + facts.failure_time.duration() =>
+            {
+                let awaited = (self.earlier + self.finished.presumed < replayed).then_some(replayed);
+                RoundStage::Resting { until: now + STATISTICS_DELAY, awaited }
+            }
+            AdaptiveStep::End { left, .. } => {
+                self.end_rounds(left, held, survey.returned.at_least(), situation)
+            }
         }
     }
 
@@ -147,11 +165,13 @@ impl AdaptiveRounds {
     fn end_rounds(
         &self,
         left: u64,
+        held: HeldBackRecords,
         returned: u64,
         Situation { facts, fence, .. }: &Situation<'_>,
     ) -> RoundStage {
         let outcome = match left {
-            0 => self.reached.clone(),
+            0 => describe_held_back(held, facts.is_automatic)
+                .map_or_else(|| self.reached.clone(), ReplayOutcome::Stopped),
             _ => ReplayOutcome::Stopped(self.pace.remaining_causes().describe(
                 returned > 0,
                 facts.is_automatic,
@@ -176,6 +196,7 @@ impl AdaptiveRounds {
             // The next pass continues the round.
             _ => return round.restart(situation),
         };
+        self.last_round = situation.now;
         self.stage = match round.outcome.take() {
             Some(outcome) => RoundStage::Ended(outcome),
             None => {
@@ -185,6 +206,20 @@ impl AdaptiveRounds {
             }
         };
     }
+}
+
+fn describe_held_back(held: HeldBackRecords, is_automatic: bool) -> Option<String> {
+    let why = match held {
+        HeldBackRecords { behind_failure: 1.., .. } => "has failed again",
+        HeldBackRecords { awaiting_result: 1.., .. } => "has no known result",
+        _ => return None,
+    };
+    let next = if is_automatic {
+        "recovery tests again later"
+    } else {
+        "repair their consumer, then create a new replay"
+    };
+    Some(format!("the remaining records wait for an earlier record with their key, which {why}: {next}"))
 }
 
 fn count_ids(ids: &[u64]) -> HashMap<u64, u32> {
@@ -273,7 +308,9 @@ impl Policy for AdaptiveRounds {
     fn on_notice(&mut self, notice: &Notice<'_>, situation: &Situation<'_>) {
         match (notice, &mut self.stage) {
             (Notice::Surveyed(items), _) => items.iter().for_each(|item| self.on_item(*item, situation)),
-            (Notice::SurveyEnded(survey), _) => self.stage = self.after_survey(survey, situation),
+            (Notice::SurveyEnded(survey, held), _) => {
+                self.stage = self.after_survey(survey, *held, situation)
+            }
             (Notice::PassEnded(end), _) => self.on_pass_ended(end, situation),
             (
                 Notice::Checked { report, .. },

@@ -7,6 +7,7 @@ mod adaptive;
 mod deadline;
 mod expiry;
 mod guard;
+mod key_order;
 mod notice;
 mod permit;
 mod room;
@@ -23,9 +24,11 @@ pub(crate) use self::permit::{Allowance, Permit, QueueRead, Wait};
 pub(crate) use self::room::takes_messages;
 pub(crate) use self::situation::Situation;
 pub use self::situation::{AdaptiveMode, LeasedRun, PartFacts, PolicyFindings};
+pub(crate) use self::survey::HeldBackRecords;
 pub use self::survey::{SurveyItem, SurveyResult};
 use crate::engine::DeliveredMessage;
 use crate::message::fingerprint::Fingerprint;
+use crate::recovery::adaptive::PacedMessage;
 use crate::selection::message_groups::GroupKey;
 
 pub(crate) trait Policy: Debug + Send + Sync {
@@ -36,6 +39,15 @@ pub(crate) trait Policy: Debug + Send + Sync {
     /// Whether a selected message may move in this pass.
     fn admits(&mut self, _message: &DeliveredMessage, _situation: &Situation<'_>) -> bool {
         true
+    }
+
+    /// Removes the messages of a survey that the next adaptive round must not choose.
+    fn restrict_round(
+        &mut self,
+        _candidates: &mut Vec<PacedMessage>,
+        _situation: &Situation<'_>,
+    ) -> HeldBackRecords {
+        HeldBackRecords::default()
     }
 
     /// Whether an admitted message is a test, even if other messages of its pass are not.
@@ -65,6 +77,12 @@ pub(crate) fn for_part(situation: &Situation<'_>, earlier: &PolicyFindings) -> V
         Box::new(room::TargetRoom::default()),
         Box::new(deadline::Deadline),
     ];
+    let sequences = &situation.facts.key_sequences;
+    match situation.facts.adaptive {
+        _ if sequences.is_empty() => {}
+        Some(_) => policies.push(Box::new(key_order::KeyOrderOfRounds::new(sequences, situation))),
+        None => policies.push(Box::new(key_order::KeyOrderOfPasses::new(sequences))),
+    }
     match &situation.facts.adaptive {
         Some(mode) => policies.push(Box::new(adaptive::AdaptiveRounds::new(mode, situation, earlier))),
         None if situation.facts.reaches_consumers => {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::survey::{SurveyItem, SurveyResult};
+use super::survey::{HeldBackRecords, SurveyItem, SurveyResult};
 use crate::engine::{PassEnd, ReturnCount, TargetObservation, TargetQueueState};
 use crate::results::replay_guard::DepthCheck;
 use crate::selection::message_groups::GroupKey;
@@ -49,6 +49,6 @@ pub(crate) enum Notice<'a> {
         began: Duration,
     },
     Surveyed(&'a [SurveyItem]),
-    SurveyEnded(&'a SurveyResult),
+    SurveyEnded(&'a SurveyResult, HeldBackRecords),
     TestRequested,
 }

@@ -1,9 +1,11 @@
 //! What a policy decides from.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::PassState;
 use crate::evidence::Evidence;
+use crate::keys::KeySequence;
 use crate::message::broker::BrokerKind;
 use crate::recovery::adaptive::AdaptiveSettings;
 use crate::results::progress::FailureTime;
@@ -35,6 +37,8 @@ pub struct PartFacts {
     pub failure_time: FailureTime,
     pub adaptive: Option<AdaptiveMode>,
     pub leased: Option<LeasedRun>,
+    /// The records that share a key, and so must keep their order.
+    pub key_sequences: Arc<Vec<KeySequence>>,
     pub broker: BrokerKind,
     /// How a sentence names a setting.
     pub names: SettingNames,

@@ -1,6 +1,7 @@
 //! The read of the queue that precedes each adaptive round.
 
 use crate::count::Count;
+use crate::keys::KeyId;
 use crate::recovery::adaptive::{PacedMessage, TargetSample};
 
 /// What a survey finds, in the order of the queue.
@@ -14,6 +15,8 @@ pub enum SurveyItem {
     Poison(u64),
     /// A message that this replay has moved.
     Returned { message: PacedMessage, has_headers: bool },
+    /// The key of such a message.
+    FailedKey(KeyId),
     /// When a message with this cause was last replayed, in milliseconds since 1970.
     LastReplay { cause: u64, time: u64 },
     /// A dead letter of the target that neither may move nor has returned.
@@ -25,4 +28,20 @@ pub struct SurveyResult {
     /// From before the read.
     pub target: TargetSample,
     pub returned: Count,
+}
+
+/// The surveyed messages that wait for an earlier record of their key, which has moved.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct HeldBackRecords {
+    /// Consumers have not finished that record yet.
+    pub(crate) awaiting_result: u64,
+    /// That record has failed again.
+    pub(crate) behind_failure: u64,
+}
+
+impl std::ops::AddAssign for HeldBackRecords {
+    fn add_assign(&mut self, other: Self) {
+        self.awaiting_result += other.awaiting_result;
+        self.behind_failure += other.behind_failure;
+    }
 }

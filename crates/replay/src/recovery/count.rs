@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::cause::Cause;
+use crate::keys::{KeyHistory, KeyState};
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
-use crate::selection::SelectionAnswer;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
-use crate::selection::schedule::{GiveUpReason, MessageSchedule, is_undated, recoveries};
-use crate::settings::{KeptReason, MessageDecision, RunFence, millis};
+use crate::selection::schedule::{GiveUpReason, MessageSchedule, is_undated};
+use crate::settings::{KeptReason, MessageDecision, RunFence};
 
 /// The messages of a DLQ, by their schedule.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +42,7 @@ impl DeadLetterCensus {
         &mut self,
         mut message: Message,
         is_withheld: bool,
+        history: Option<&KeyHistory>,
         classifier: &mut ReplayClassifier,
         now: u64,
     ) {
@@ -55,7 +56,8 @@ impl DeadLetterCensus {
             Cause::Unreported { reason: Some(_), .. } => self.rejected += 1,
             _ => self.copies += 1,
         }
-        match schedule_or_exclude(&message, classifier, now) {
+        let schedule = classifier.schedule(&message, now);
+        match schedule.and_then(|schedule| apply_history(schedule, &message, history)) {
             Ok(MessageSchedule::Due | MessageSchedule::Quarantine) => {
                 match classifier.classify(message, RunFence { count: 0, time: now }) {
                     MessageDecision::Leave(KeptReason::Unmovable) => self.give_up(GiveUpReason::Unmovable),
@@ -80,25 +82,22 @@ impl DeadLetterCensus {
     }
 }
 
-/// The schedule of any message, including one that is not selected yet or not any more.
-fn schedule_or_exclude(
+/// A record behind a delayed one needs no time of its own, because recovery counts again when that one is due.
+fn apply_history(
+    schedule: MessageSchedule,
     message: &Message,
-    classifier: &ReplayClassifier,
-    now: u64,
+    history: Option<&KeyHistory>,
 ) -> Result<MessageSchedule, GiveUpReason> {
-    let selection = classifier.selection();
-    let failed = selection.failure_context().frameworks.failure_time(message);
-    let old_enough = selection.criteria().older_than.zip(failed);
-    let old_enough =
-        old_enough.map(|(age, failed)| failed.saturating_mul(1_000).saturating_add(millis(age) + 1));
-    let time = old_enough.unwrap_or(now).max(now);
-    match (classifier.scheduler(time), selection.answer(message, RunFence { count: 0, time })) {
-        (Some(scheduler), SelectionAnswer::Yes) => Ok(match scheduler.schedule(message)? {
-            MessageSchedule::Due | MessageSchedule::Quarantine if time > now => MessageSchedule::Later(time),
-            schedule => schedule,
-        }),
-        (_, SelectionAnswer::OtherQueue) => Ok(MessageSchedule::Excluded),
-        _ if recoveries(message) > 0 => Err(GiveUpReason::NotSelected),
-        _ => Ok(MessageSchedule::Excluded),
+    let Some(history) = history.filter(|_| schedule != MessageSchedule::Excluded) else {
+        return Ok(schedule);
+    };
+    match history.state(message).filter(|state| !history.selector.takes(*state)) {
+        Some(KeyState::Outdated(_)) => Err(GiveUpReason::Outdated),
+        Some(KeyState::Unknown(_)) => Err(GiveUpReason::PossiblyOutdated),
+        Some(KeyState::Current) => Ok(MessageSchedule::Excluded),
+        None if schedule == MessageSchedule::Due && history.is_behind_delayed(message) => {
+            Ok(MessageSchedule::Excluded)
+        }
+        None => Ok(schedule),
     }
 }

@@ -62,7 +62,7 @@ impl RecoveryCount {
     #[deprecated = "does not count the reasons for giving up"]
     pub fn add(&mut self, message: Message, classifier: &mut ReplayClassifier, now: u64) {
         let mut census = DeadLetterCensus { count: *self, ..DeadLetterCensus::default() };
-        census.add(message, false, &mut classifier.inner, now);
+        census.add(message, false, None, &mut classifier.inner, now);
         *self = census.count;
     }
 }

@@ -1,9 +1,10 @@
 //! The events that a run receives, and the commands that it gives to its driver. Parts are named by their index.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use crate::count::Count;
-use crate::engine::{CommandNumber, EngineCommand, EngineEvent};
+use crate::engine::{CommandNumber, EngineCommand, EngineEvent, Tag};
 use crate::evidence::ConsumerSample;
 use crate::exits::RunDepth;
 use crate::policy::{SurveyItem, SurveyResult, TargetReport};
@@ -20,6 +21,8 @@ pub enum RunEvent {
     },
     /// A message was read that may take an exit which no check has covered.
     ExitsChanged,
+    /// These records must stay after all, because their keys may have newer records by now.
+    Outdated(HashSet<Tag>),
     /// A read of a leased queue has found the publishes with these numbers among the dead letters.
     ReturnsSeen(Vec<u64>),
     /// The answer to [`RunCommand::CountReturns`]. `None` if the connection was lost.

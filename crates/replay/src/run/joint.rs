@@ -80,7 +80,7 @@ impl Run {
         if let PassEnd::Complete { outcome, .. } = end {
             let has_read_all = *outcome == ReplayOutcome::Completed;
             for part in self.parts.iter_mut().filter(|part| part.is_moving() && !part.flow.was_refused) {
-                part.is_exhausted = has_read_all;
+                part.is_exhausted = has_read_all && !part.needs_another_pass();
             }
             self.end_transfer(RunEnd::Finished(ReplayOutcome::Completed));
         }

@@ -137,7 +137,11 @@ impl Run {
                     self.engine.check_soon();
                 }
             }
-            RunEvent::Surveyed(items) => self.notify_moving_parts(&Notice::Surveyed(&items), now),
+            RunEvent::Outdated(tags) => self.engine.hold_waiting(&tags),
+            RunEvent::Surveyed(items) => {
+                let (parts, context) = self.split(now);
+                parts[0].on_surveyed(items, context);
+            }
             RunEvent::SurveyEnded(survey) => self.on_survey_ended(&survey, now),
             RunEvent::SurveyRefused(why) => self.fail(why),
             RunEvent::RemainingCounted { is_complete, parts } => {

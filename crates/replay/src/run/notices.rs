@@ -85,6 +85,7 @@ impl Run {
         let is_joint = self.is_joint();
         let part = &mut self.parts[usize::from(label.part)];
         part.flow.unsettled -= 1;
+        part.state.replayed_outdated += u64::from(label.is_outdated && !is_quarantined);
         if let Some(cause) = label.cause.filter(|_| !is_quarantined) {
             *part.state.replayed_by_cause.entry(cause).or_default() += 1;
         }

@@ -9,7 +9,10 @@ use crate::engine::outcome::{Checkpoint, Counts};
 use crate::engine::{DeliveredMessage, PassState};
 use crate::evidence::{ConsumerSample, Evidence};
 use crate::message::fingerprint::Fingerprint;
-use crate::policy::{self, Notice, PartFacts, Permit, Policy, Situation};
+use crate::policy::{
+    self, HeldBackRecords, Notice, PartFacts, Permit, Policy, Situation, SurveyItem, SurveyResult,
+};
+use crate::recovery::adaptive::PacedMessage;
 use crate::selection::message_groups::GroupKey;
 use crate::settings::{ReplayControls, RunFence};
 
@@ -58,6 +61,8 @@ pub struct Part {
     pub(super) is_exhausted: bool,
     pub(super) end: Option<PartEnd>,
     policies: Vec<Box<dyn Policy>>,
+    /// The messages of the current survey, if some of them can have to wait for others.
+    candidates: Vec<PacedMessage>,
 }
 
 impl Part {
@@ -74,6 +79,7 @@ impl Part {
             is_exhausted: false,
             end: None,
             policies: Vec::new(),
+            candidates: Vec::new(),
         }
     }
 
@@ -194,6 +200,34 @@ impl Part {
         self.with_policies(context, |policies, situation| {
             policies.iter_mut().for_each(|policy| policy.on_notice(notice, situation))
         });
+    }
+
+    /// Only the whole survey shows which record of a key is the first, so the policies learn of such records at its end.
+    pub(super) fn on_surveyed(&mut self, mut items: Vec<SurveyItem>, context: RunContext<'_>) {
+        if !self.facts.key_sequences.is_empty() {
+            items.retain(|item| {
+                match item {
+                    SurveyItem::Began => self.candidates.clear(),
+                    SurveyItem::Waiting(message) => self.candidates.push(*message),
+                    _ => {}
+                }
+                !matches!(item, SurveyItem::Waiting(_))
+            });
+        }
+        self.notify(&Notice::Surveyed(&items), context);
+    }
+
+    pub(super) fn on_survey_ended(&mut self, survey: &SurveyResult, context: RunContext<'_>) {
+        let mut candidates = std::mem::take(&mut self.candidates);
+        let mut held = HeldBackRecords::default();
+        self.with_policies(context, |policies, situation| {
+            policies.iter_mut().for_each(|policy| held += policy.restrict_round(&mut candidates, situation));
+        });
+        self.notify(
+            &Notice::Surveyed(&Vec::from_iter(candidates.into_iter().map(SurveyItem::Waiting))),
+            context,
+        );
+        self.notify(&Notice::SurveyEnded(survey, held), context);
     }
 
     pub(super) fn admits(&mut self, message: &DeliveredMessage, context: RunContext<'_>) -> bool {

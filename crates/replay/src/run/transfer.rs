@@ -207,7 +207,8 @@ impl Run {
         if let Some((&(index, finished), returned)) = read.parts.first().zip(survey.returned.complete()) {
             self.parts[index].evidence.on_returns_counted(returned, finished);
         }
-        self.notify_moving_parts(&Notice::SurveyEnded(survey), now);
+        let (parts, context) = self.split(now);
+        parts[0].on_survey_ended(survey, context);
     }
 
     fn settle(&mut self, now: Duration) {

@@ -1,6 +1,7 @@
 //! Classifies messages: applies the selection and the per-message limits, and rewrites them.
 
 use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
 
 use jiff::{SignedDuration, Timestamp};
 use redrive_topology::names::MAX_NAME_BYTES;
@@ -16,6 +17,7 @@ use crate::dead_letter::rewrite::{
 };
 use crate::dead_letter::{broker_rules, envelope, failure, origin};
 use crate::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
+use crate::keys::{LetterRole, SharedHistory};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::{HeaderTypes, read_integer};
 use crate::message::id::replay_id;
@@ -24,9 +26,11 @@ use crate::message::{HeaderValue, Message, Outgoing, death};
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::message_groups::{GroupKey, GroupScope, has_arrived_by};
 use crate::selection::parsed::ParsedMessage;
-use crate::selection::schedule::{MessageSchedule, MessageScheduler, RecoveryContext, recoveries};
+use crate::selection::schedule::{
+    GiveUpReason, MessageSchedule, MessageScheduler, RecoveryContext, recoveries,
+};
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence, millis};
 use crate::view::BrokerView;
 
 const TAKEN_OVER: &str = "some dead letters have failed elsewhere, and go to this pipeline's consumers: to return them instead, name their origin in to.queue";
@@ -186,6 +190,55 @@ impl ReplayClassifier {
 
     pub fn in_groups(self, groups: Option<GroupScope>) -> Self {
         Self { groups, ..self }
+    }
+
+    pub fn with_history(self, history: Option<SharedHistory>) -> Self {
+        Self { selection: self.selection.with_history(history), ..self }
+    }
+
+    /// For the read of a [`crate::keys::KeyHistory`]. `withheld` are the messages of other replays.
+    pub fn role_of(
+        &self,
+        message: &mut Message,
+        withheld: &HashSet<Fingerprint>,
+        fence: RunFence,
+    ) -> LetterRole {
+        let role = self.selection.role_of(message, fence);
+        let is_withheld =
+            matches!(role, LetterRole::Selected(fingerprint) if withheld.contains(&fingerprint));
+        let is_automatic = self.selection.criteria().recovery.is_some();
+        match is_automatic.then(|| self.schedule(message, fence.time)) {
+            _ if self.is_beyond_end(message) => LetterRole::Other,
+            Some(Ok(MessageSchedule::Later(_))) => LetterRole::Delayed,
+            Some(Ok(MessageSchedule::GivenUp | MessageSchedule::Excluded) | Err(_)) => LetterRole::Other,
+            _ if is_withheld => LetterRole::Delayed,
+            _ => role,
+        }
+    }
+
+    /// Recovery's schedule for any message, including one that is not selected yet or not any more.
+    pub(crate) fn schedule(&self, message: &Message, now: u64) -> Result<MessageSchedule, GiveUpReason> {
+        let failed = self.failure_context().frameworks.failure_time(message);
+        let old_enough = self.selection.criteria().older_than.zip(failed);
+        let old_enough =
+            old_enough.map(|(age, failed)| failed.saturating_mul(1_000).saturating_add(millis(age) + 1));
+        let time = old_enough.unwrap_or(now).max(now);
+        match (self.scheduler(time), self.selection.answer(message, RunFence { count: 0, time })) {
+            (Some(scheduler), SelectionAnswer::Yes) => Ok(match scheduler.schedule(message)? {
+                MessageSchedule::Due | MessageSchedule::Quarantine if time > now => {
+                    MessageSchedule::Later(time)
+                }
+                schedule => schedule,
+            }),
+            (_, SelectionAnswer::OtherQueue) => Ok(MessageSchedule::Excluded),
+            _ if recoveries(message) > 0 => Err(GiveUpReason::NotSelected),
+            _ => Ok(MessageSchedule::Excluded),
+        }
+    }
+
+    /// The topic or the queue to which messages move.
+    pub(crate) fn target_queue(&self) -> Option<&str> {
+        if let ReplayTarget::Queue(queue) = &self.target { Some(queue) } else { None }
     }
 
     /// Whether a record has arrived after the plan. False in a queue, which has no offsets.
@@ -546,6 +599,9 @@ impl MessageClassifier for ReplayClassifier {
             return self.classify_in_group(message, groups, RunFence::at(fence.count, made));
         }
         let (answer, made) = match (self.scope, later) {
+            (Some(PlanScope::Exact(made)), _) if self.selection.leaves_outdated(&message) => {
+                (SelectionAnswer::No, made)
+            }
             (Some(PlanScope::Exact(made)), _) => (SelectionAnswer::Yes, made),
             (_, Some(left)) => return MessageDecision::Leave(left),
             // It may have arrived before the start, and the fence has then counted it.

@@ -34,6 +34,7 @@ use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header::SUPERSEDED;
 use crate::dead_letter::{error_type, origin};
 use crate::framework::{FrameworkTable, has_ambiguous_writer};
+use crate::keys::{LetterRole, SharedHistory};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{HeaderValue, Message};
 use crate::payload::Payload;
@@ -116,6 +117,8 @@ pub struct CompiledSelection {
     /// How many more messages each listed fingerprint selects.
     fingerprints: BTreeMap<Fingerprint, u32>,
     is_for_discard: bool,
+    /// It has the selector for outdated records.
+    history: Option<SharedHistory>,
     notes: SelectionNotes,
 }
 
@@ -161,7 +164,16 @@ impl CompiledSelection {
         let frameworks = FrameworkTable::default();
         let paths = expression.as_ref().map(Expression::body_paths).unwrap_or_default();
         let notes = SelectionNotes::new(paths, criteria.message_ids.clone(), criteria.causes.clone());
-        Ok(Self { notes, criteria, frameworks, patterns, expression, fingerprints, is_for_discard: false })
+        Ok(Self {
+            notes,
+            criteria,
+            frameworks,
+            patterns,
+            expression,
+            fingerprints,
+            is_for_discard: false,
+            history: None,
+        })
     }
 
     /// The criteria that it was compiled from.
@@ -190,6 +202,38 @@ impl CompiledSelection {
         Self { frameworks, ..self }
     }
 
+    pub fn with_history(self, history: Option<SharedHistory>) -> Self {
+        Self { history, ..self }
+    }
+
+    pub(crate) fn history(&self) -> Option<&SharedHistory> {
+        self.history.as_ref()
+    }
+
+    /// Whether the selector for outdated records leaves a message out.
+    pub fn leaves_outdated(&self, message: &Message) -> bool {
+        self.history.as_ref().is_some_and(|history| !history.read().takes(message))
+    }
+
+    fn apply_history(&self, answer: SelectionAnswer, message: &Message) -> SelectionAnswer {
+        let is_behind =
+            || self.history.as_ref().is_some_and(|history| history.read().is_behind_delayed(message));
+        match answer {
+            SelectionAnswer::Yes if self.leaves_outdated(message) || is_behind() => SelectionAnswer::No,
+            answer => answer,
+        }
+    }
+
+    /// For the read of a [`crate::keys::KeyHistory`].
+    pub fn role_of(&self, message: &mut Message, fence: RunFence) -> LetterRole {
+        let fingerprint = Fingerprint::of(message);
+        self.queues().remove_foreign_headers(message);
+        match self.answer_for(&ParsedMessage::with_fingerprint(message, fingerprint), fence) {
+            SelectionAnswer::Yes => LetterRole::Selected(fingerprint),
+            _ => LetterRole::Other,
+        }
+    }
+
     pub fn failure_context(&self) -> FailureContext<'_> {
         FailureContext { queues: self.queues(), frameworks: &self.frameworks }
     }
@@ -201,9 +245,12 @@ impl CompiledSelection {
     /// Whether a message is selected, regardless of equal messages in front of it.
     #[must_use]
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
-        let parsed = ParsedMessage::new(message);
+        self.apply_history(self.answer_for(&ParsedMessage::new(message), fence), message)
+    }
+
+    fn answer_for(&self, parsed: &ParsedMessage<'_>, fence: RunFence) -> SelectionAnswer {
         if self.fingerprints.is_empty() || self.fingerprints.contains_key(&parsed.fingerprint()) {
-            self.apply_filters(&parsed, !self.fingerprints.is_empty(), fence)
+            self.apply_filters(parsed, !self.fingerprints.is_empty(), fence)
         } else {
             SelectionAnswer::No
         }
@@ -225,7 +272,7 @@ impl CompiledSelection {
         }
         let answer = self.apply_filters(parsed, !self.fingerprints.is_empty(), fence);
         self.add_notes(parsed.message, &answer);
-        answer
+        self.apply_history(answer, parsed.message)
     }
 
     fn note_cause(&mut self, parsed: &ParsedMessage<'_>) {
@@ -241,6 +288,12 @@ impl CompiledSelection {
     fn add_notes(&mut self, message: &Message, answer: &SelectionAnswer) {
         if *answer == SelectionAnswer::Unjudged(UnjudgedBy::Queue) {
             self.notes.with_ambiguous_writer += u64::from(has_ambiguous_writer(message, &self.frameworks));
+        }
+        if *answer == SelectionAnswer::Yes
+            && self.leaves_outdated(message)
+            && let Some(state) = self.history.as_ref().and_then(|history| history.read().state(message))
+        {
+            self.notes.left_out.add(state);
         }
         let is_visible = |selection: &Self| {
             *answer == SelectionAnswer::Yes || !selection.failure_context().is_hidden(message)

@@ -7,6 +7,7 @@ use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use crate::cause::Cause;
+use crate::keys::LeftOutRecords;
 use crate::message::body_fields::to_pointer;
 use crate::message::truncate;
 use crate::payload::Payload;
@@ -33,6 +34,7 @@ pub(super) struct SelectionNotes {
     /// Messages whose age is that since they were published.
     pub(super) by_publish_time: u64,
     pub(super) with_ambiguous_writer: u64,
+    pub(super) left_out: LeftOutRecords,
 }
 
 /// A warning, with the name of its check.
@@ -139,6 +141,7 @@ impl SelectionNotes {
                 ),
             );
         }
+        self.left_out.describe().into_iter().for_each(|(check, message)| warn(check, message));
         warnings
     }
 }

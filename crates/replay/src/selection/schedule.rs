@@ -73,6 +73,8 @@ pub enum GiveUpReason {
     NotSelected,
     Unmovable,
     Incompatible,
+    Outdated,
+    PossiblyOutdated,
 }
 
 /// Applies the rule of an automatic replay to messages that its criteria select.

@@ -165,6 +165,15 @@ impl SettingNames {
         self.field_or_other_name(&format!("{} ({}: false)", setting.flag, setting.field), setting)
     }
 
+    /// The setting that leaves outdated records out.
+    pub(crate) fn excluding_outdated(self) -> &'static str {
+        match self {
+            Self::Fields => "--outdated exclude (select.outdated: Exclude)",
+            Self::Flags => "--outdated exclude",
+            Self::Form(_) => "\"Replay the others\"",
+        }
+    }
+
     /// The setting that accepts one kind of loss. The flag and the field spell that kind differently.
     pub fn accepted_loss(self, flag_value: &str, field_value: &str) -> String {
         let setting = NamedSetting::ACCEPT_LOSS;

@@ -162,7 +162,14 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     let returns = ReturnSearch { request: assignment.request, scan_limit: limits.scan }.to_tracker();
     let setup = Setup { limits, controls: controls.borrow().clone(), checkpoint, planned };
     let transfer = RunTransfer {
-        parts: vec![TransferPart::new(transfer, Box::new(assignment.classifier), returns, None, Vec::new())],
+        parts: vec![TransferPart::new(
+            transfer,
+            Box::new(assignment.classifier),
+            returns,
+            None,
+            Vec::new(),
+            None,
+        )],
         queue: from.queue,
         takes_turns: false,
         audited: None,

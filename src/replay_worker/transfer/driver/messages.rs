@@ -1,5 +1,6 @@
 //! The way of a selected message through the driver: classified, published, recorded.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use futures::FutureExt;
@@ -42,10 +43,24 @@ impl Driver<'_> {
     fn keep_content(&mut self, message: ClassifiedMessage) -> EngineEvent {
         let ClassifiedMessage { tag, bytes, decision, part, content, group, .. } = message;
         let cause = content.as_ref().and_then(|content| content.cause);
-        let label = MessageLabel { part: u8::try_from(part).expect("a run has few parts"), cause };
+        let record = content.as_ref().and_then(|content| content.keyed_record);
+        let is_outdated = record.is_some_and(|record| self.tracked[part].is_outdated(record));
+        let label =
+            MessageLabel { part: u8::try_from(part).expect("a run has few parts"), cause, is_outdated };
         let fingerprint = content.as_ref().and_then(|content| content.fingerprint);
         self.contents.extend(content.map(|content| (tag, content)));
         EngineEvent::Read(DeliveredMessage { tag, bytes, action: decision, label, fingerprint, group })
+    }
+
+    /// A record can wait for a long time between its classification and its publish.
+    pub(super) fn retract_outdated(&mut self) {
+        let is_left = |content: &MessageContent| {
+            content.keyed_record.is_some_and(|record| self.tracked[content.part].leaves_outdated(record))
+        };
+        let tags = HashSet::from_iter(
+            self.contents.iter().filter(|(_, content)| is_left(content)).map(|(tag, _)| *tag),
+        );
+        self.delayed.extend((!tags.is_empty()).then_some(RunEvent::Outdated(tags)));
     }
 
     pub(super) fn publish(&mut self, tag: Tag) {

@@ -191,6 +191,10 @@ impl<'a> Driver<'a> {
                 }
                 self.send_event(event);
             }
+            FinishedTask::OfSession(_, event @ RunEvent::QueuesChecked { .. }) => {
+                self.retract_outdated();
+                self.step([event]);
+            }
             FinishedTask::OfSession(_, event) | FinishedTask::Observed(Ok(event)) => self.step([event]),
             FinishedTask::Checkpoint(event) => {
                 self.checkpoints.pop_front();

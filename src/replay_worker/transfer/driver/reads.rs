@@ -119,6 +119,9 @@ async fn check_target(
             other_queues.push((queue.clone(), depth.ready));
         }
     }
+    if let Some(history) = &part.history {
+        history.update().await?;
+    }
     let report = part.transfer.check_target(session, query.depth).await?;
     let exits = part.transfer.exits().map(|exits| exits.current()).unwrap_or_default();
     Ok(CheckedTarget {

@@ -10,7 +10,7 @@ impl DlqReplaySpec {
     pub(crate) fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {
         let is_leased = broker.has_leased_reads;
         if broker.kind == BrokerKind::RabbitMq {
-            return Vec::new();
+            return Vec::from_iter(self.problem_with_outdated(broker));
         }
         let guard = self.guard.clone().unwrap_or_default();
         let refused_loss = self.accept_loss.iter().find_map(|loss| loss.why_impossible(broker.kind));
@@ -33,7 +33,19 @@ impl DlqReplaySpec {
             field: field.to_owned(),
             message: format!("this does not apply to {}, because {why}: leave it out", broker.words.product),
         };
-        fields.into_iter().filter(|(_, is_refused, _)| *is_refused).map(to_problem).collect()
+        let refused = fields.into_iter().filter(|(_, is_refused, _)| *is_refused).map(to_problem);
+        refused.chain(self.problem_with_outdated(broker)).collect()
+    }
+
+    pub(super) fn problem_with_outdated(&self, broker: Capabilities) -> Option<Problem> {
+        self.select.as_ref()?.outdated.filter(|_| broker.kind != BrokerKind::Kafka)?;
+        let product = broker.words.product;
+        Some(Problem {
+            field: "select.outdated".to_owned(),
+            message: format!(
+                "this does not apply to {product}, because it keeps no history of a key: leave it out"
+            ),
+        })
     }
 }
 

@@ -55,7 +55,7 @@ impl RetryPipelineSpec {
     ) -> Result<(), Vec<Problem>> {
         let broker = self.broker.capabilities();
         if broker.kind == BrokerKind::RabbitMq {
-            return Ok(());
+            return replay.problem_with_outdated(broker).map_or(Ok(()), |problem| Err(vec![problem]));
         }
         let to = replay.to();
         let select = replay.select.clone().unwrap_or_default();

@@ -272,6 +272,7 @@ impl Start {
                 returns,
                 checklist.map(SharedChecklist::new),
                 Vec::new(),
+                None,
             )],
             queue: DLQ.to_owned(),
             takes_turns: false,

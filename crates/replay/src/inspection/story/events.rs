@@ -8,6 +8,7 @@ use super::copy::{CopyPlace, HeaderMove, MessageCopy};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, UndoSource};
 use crate::dead_letter::kept::{KeptFor, KeptOperation};
+use crate::keys::NewerRecord;
 use crate::message::fingerprint::Fingerprint;
 use crate::settings::{from_epoch_millis, to_epoch_millis};
 
@@ -16,6 +17,7 @@ pub(super) struct MessageEvidence<'a> {
     pub(super) moves: Vec<&'a RecordedMove>,
     pub(super) replays: &'a HashMap<String, KnownReplay>,
     pub(super) restores: &'a [RecordedRestore],
+    pub(super) newer_records: &'a HashMap<String, NewerRecord>,
 }
 
 struct OrderedEvent {
@@ -74,7 +76,8 @@ impl OrderedEvent {
             | StoryEventKind::FailedAgain
             | StoryEventKind::ReplayedEarlier
             | StoryEventKind::Restored
-            | StoryEventKind::Reappeared => None,
+            | StoryEventKind::Reappeared
+            | StoryEventKind::Superseded => None,
         }
     }
 }
@@ -106,7 +109,8 @@ impl MessageEvidence<'_> {
             CopyPlace::Moved | CopyPlace::Settled | CopyPlace::Archive(_) | CopyPlace::Originals(_) => None,
         }));
         let has_only_failed = events.iter().all(|one| one.event.kind == StoryEventKind::Failed);
-        if has_only_failed && queues.iter().all(|name| name == searched_queue) {
+        let superseded = self.find_superseded();
+        if has_only_failed && superseded.is_none() && queues.iter().all(|name| name == searched_queue) {
             return None;
         }
         let has_left =
@@ -120,6 +124,15 @@ impl MessageEvidence<'_> {
             false => StoryState::Waiting,
         };
         let may_be_discarded = matches!(state, StoryState::Discarded | StoryState::Removed);
+        let undo = last_move.filter(|_| may_be_discarded).and_then(|last| self.find_undo(last));
+        // A record that follows a successful replay is no news.
+        let last_order =
+            last_move.filter(|_| state == StoryState::Replayed).map_or(u64::MAX, |last| last.order);
+        if let Some(mut superseded) = superseded.filter(|superseded| superseded.order < last_order) {
+            // The newer record can be written before a slow consumer has failed.
+            superseded.order = superseded.order.max(events.first().map_or(0, |first| first.order));
+            events.insert(events.partition_point(|event| event.order <= superseded.order), superseded);
+        }
         Some(MessageStory {
             key: self.find_key(),
             id: self.find_id(),
@@ -127,9 +140,21 @@ impl MessageEvidence<'_> {
             state,
             is_incomplete: false,
             queues: Vec::from_iter(queues),
-            undo: last_move.filter(|_| may_be_discarded).and_then(|last| self.find_undo(last)),
+            undo,
             events: events.into_iter().map(|ordered| ordered.event).collect(),
         })
+    }
+
+    fn find_superseded(&self) -> Option<OrderedEvent> {
+        let mut logged =
+            self.copies.iter().filter(|copy| matches!(copy.place, CopyPlace::Queue(_) | CopyPlace::Settled));
+        let newer = logged.find_map(|copy| self.newer_records.get(copy.id.as_ref()?))?;
+        let mut superseded = match u64::try_from(newer.timestamp) {
+            Ok(time) => OrderedEvent::new(StoryEventKind::Superseded, time, StoryActor::default()),
+            Err(_) => OrderedEvent::undated(StoryEventKind::Superseded, 0),
+        };
+        superseded.event.error = Some(format!("{newer} of partition {}", newer.position.partition));
+        Some(superseded)
     }
 
     /// The number of identical messages: the maximum number of copies that share a fingerprint and a place.

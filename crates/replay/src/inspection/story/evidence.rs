@@ -10,6 +10,7 @@ use super::grouping::{EvidenceGroup, join_groups};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEventKind};
 use crate::capabilities::Capabilities;
+use crate::keys::NewerRecord;
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::settings::to_epoch_millis;
@@ -41,6 +42,8 @@ pub struct StoryEvidence {
     has_new_links: bool,
     replays: HashMap<String, KnownReplay>,
     restores: Vec<RecordedRestore>,
+    /// By the id of a copy in a log.
+    newer_records: HashMap<String, NewerRecord>,
     /// The name of a queue whose copies come from an earlier read, and the start of that read.
     earlier_read: Option<(String, Timestamp)>,
     matches: usize,
@@ -59,6 +62,7 @@ impl StoryEvidence {
             has_new_links: false,
             replays: HashMap::new(),
             restores: Vec::new(),
+            newer_records: HashMap::new(),
             earlier_read: None,
             matches: 0,
             has_dropped_matches: false,
@@ -140,6 +144,10 @@ impl StoryEvidence {
         let fingerprint =
             self.logged_copies().find(|copy| copy.id.as_deref() == Some(id)).map(|copy| copy.fingerprint);
         self.restores.extend(fingerprint.map(|fingerprint| RecordedRestore { fingerprint, time, by }));
+    }
+
+    pub fn add_newer_record(&mut self, id: String, newer: NewerRecord) {
+        self.newer_records.insert(id, newer);
     }
 
     /// One story for each message that has done more than fail and wait in `searched_queue`. The most recent is first.
@@ -235,6 +243,7 @@ impl StoryEvidence {
                 moves,
                 replays: &self.replays,
                 restores: &self.restores,
+                newer_records: &self.newer_records,
             })
             .collect()
     }

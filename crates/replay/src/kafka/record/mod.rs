@@ -3,6 +3,7 @@
 //! Guarantee: the conversion keeps the key, the value and the headers, including nulls, repeated names and their order.
 
 mod failure;
+mod origin;
 mod replay;
 mod rewrite;
 #[cfg(test)]
@@ -15,7 +16,8 @@ pub use self::failure::{RecordSource, failure_time, is_of_other_group};
 pub(crate) use self::failure::{
     consumer_group, is_faithful_copy, lacks_content, original_key, replay_warning,
 };
-pub(crate) use self::replay::{keep_custom_source, prepare_replay};
+pub use self::origin::{RecordOrigin, ReplayedCopy, TopicPosition};
+pub(crate) use self::replay::{keep_origin, prepare_replay};
 pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, origin_millis, record_arrival};
 use crate::framework::{binary_number_bytes, match_record_rows};
 use crate::message::body::Compression;

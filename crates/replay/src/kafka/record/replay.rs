@@ -1,6 +1,7 @@
 //! Turns a dead letter into the record that has failed.
 
 use super::failure::{RecordSource, original_key};
+use super::origin::{REPLAYED_TO, RecordOrigin};
 use super::rewrite::{ARRIVAL_TIMESTAMP, ORIGIN_PARTITION, ORIGIN_TIMESTAMP, keep_timestamp, read_partition};
 use crate::framework::{
     FrameworkColumn, FrameworkFormat, FrameworkTable, all_record_rows, is_deserialization_header, record_rows,
@@ -9,8 +10,14 @@ use crate::message::broker::RESERVED_HEADER;
 use crate::message::kafka_view::RecordView;
 use crate::message::{Message, Properties};
 
+/// Records where a dead letter has failed, before the headers of its failure are removed.
+pub(crate) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
+    RecordOrigin::of(message, frameworks).write(&mut message.properties);
+    keep_custom_source(message, frameworks);
+}
+
 /// The user's row takes precedence. The partition and the group of another topic's failure don't complete it.
-pub(crate) fn keep_custom_source(message: &mut Message, frameworks: &FrameworkTable) {
+fn keep_custom_source(message: &mut Message, frameworks: &FrameworkTable) {
     let topic = frameworks.custom_text(message, FrameworkColumn::WorkQueue);
     let partition =
         frameworks.custom_value(message, FrameworkColumn::Partition).and_then(|value| read_partition(&value));
@@ -59,6 +66,7 @@ pub(crate) fn prepare_replay(properties: &mut Properties, target: &str, with_ret
         RecordView { key: original_key(properties), kept_source: &source.to_items(), ..view }.to_header();
     let headers = properties.headers.get_or_insert_default();
     headers.retain(|name, _| !is_removed(name));
+    headers.insert(REPLAYED_TO.to_owned(), target.into());
     headers.insert(RESERVED_HEADER.to_owned(), reserved);
 }
 

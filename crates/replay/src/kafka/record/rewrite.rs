@@ -49,3 +49,13 @@ pub(super) fn read_partition(value: &HeaderValue) -> Option<i32> {
         _ => read_integer(value)?.try_into().ok(),
     }
 }
+
+/// Digits, or eight big-endian bytes.
+pub(super) fn read_offset(value: &HeaderValue) -> Option<i64> {
+    match value {
+        HeaderValue::Text(bytes) if bytes.starts_with(&[0]) => {
+            bytes.as_slice().try_into().ok().map(i64::from_be_bytes)
+        }
+        _ => read_integer(value)?.try_into().ok(),
+    }
+}

@@ -67,7 +67,7 @@ fn check_settings(builder: &ExitBuilder<'_>, settings: TopicSettings) -> Vec<Tar
             "check it with your provider's tools",
         ));
     }
-    if settings.is_compacted {
+    if settings.is_compacted && !builder.query.allows_compaction {
         let exit = builder.refuse(
             FindingCode::TargetCompacted,
             "is compacted, so an old record would replace the newer value of its key",

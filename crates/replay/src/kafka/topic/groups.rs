@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use redrive_topology::routes::notes::list_names;
 
-use crate::kafka::names::retry_delay;
+use crate::kafka::names::is_same_group;
 use crate::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 
 /// All numbers count offsets, which include the markers of transactions.
@@ -129,11 +129,6 @@ impl ReadingGroup {
         }
         self
     }
-}
-
-/// Spring appends the suffix of a retry topic to the name of its group.
-pub fn is_same_group(a: &str, b: &str) -> bool {
-    a == b || retry_delay(a, b).or(retry_delay(b, a)).is_some()
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -23,9 +23,7 @@ pub use self::durability::{MIN_IN_SYNC_CONFIG, TopicDurability, list_durability_
 pub use self::exits::{list_topic_exits, originals_problem};
 pub use self::facts::{TopicFacts, TopicLookup, TopicSettings};
 pub use self::first_copy::{FirstCopy, FirstCopyStep, GroupTerm};
-pub use self::groups::{
-    GroupPosition, PartitionPosition, ReadingGroup, ReadingGroups, SharePosition, is_same_group,
-};
+pub use self::groups::{GroupPosition, PartitionPosition, ReadingGroup, ReadingGroups, SharePosition};
 pub use self::target::{TargetRequest, TopicTarget};
 pub use crate::kafka::names::{find_binder_topic, find_retry_topics, is_dead_letter_name, topic_routes};
 

@@ -4,7 +4,8 @@ use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::facts::TopicFacts;
-use super::groups::{ReadingGroup, ReadingGroups, is_same_group};
+use super::groups::{ReadingGroup, ReadingGroups};
+use crate::kafka::names::is_same_group;
 use crate::kafka::outgoing::OutgoingRecords;
 use crate::plan::preflight::PreflightFinding;
 use crate::plan::settings::RunSettings;
@@ -298,6 +299,7 @@ impl TopicTarget {
         (records.largest > limit).then(|| PreflightFinding::warning(FindingCode::RecordsTooLarge, message))
     }
 
+    /// Only for the hash of a plan. [`crate::keys`] counts the records to which it applies.
     fn check_order(records: &OutgoingRecords) -> Option<PreflightFinding> {
         let message = "replayed records can overwrite newer data with their key";
         let has_keys = records.has_key_without_partition || records.highest_partition.is_some();

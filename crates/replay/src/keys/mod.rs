@@ -1,0 +1,32 @@
+//! The keys of dead letters in a topic: in which order their records must move, and which records are outdated.
+//!
+//! A dead letter is *outdated* if its key has a later record that has not failed. A [`KeyHistory`] finds that out in three
+//! steps, whose reads its caller makes:
+//!
+//! 1. It takes the dead letters, and sorts those of each key by their first position ([`letters`]).
+//! 2. It takes all other failures of these keys: replayed and discarded dead letters, and the records in retry topics.
+//! 3. It takes the work topic, from the newest records back to the oldest selected dead letter ([`coverage`]). A read
+//!    that ends at a limit thus leaves only the old dead letters unknown.
+//!
+//! Memory follows the dead letters, and not the size of the work topic.
+
+mod counts;
+mod coverage;
+mod history;
+mod left_out;
+mod letters;
+mod order;
+mod passes;
+mod state;
+#[cfg(test)]
+mod tests;
+
+pub use self::counts::KeyCounts;
+pub(crate) use self::counts::OutdatedExample;
+pub use self::coverage::{LogCoverage, LogRange};
+pub use self::history::{KeyHistory, SharedHistory};
+pub(crate) use self::left_out::{LeftOutRecords, describe_reasons};
+pub use self::letters::{KeyId, KeyedLetters, LetterRole};
+pub use self::order::KeySequence;
+pub use self::passes::PassOrder;
+pub use self::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};

@@ -1,0 +1,113 @@
+//! What a plan reports about the keys of its records.
+//!
+//! The findings change with the work topic, so the hash of a plan leaves them out. It covers the selected records.
+
+use redrive_topology::finding_code::FindingCode;
+
+use super::finding::PreflightFinding;
+use crate::count::with_separators;
+use crate::keys::{KeyCounts, OutdatedExample, OutdatedSelector, describe_reasons};
+use crate::settings::setting_names::SettingNames;
+
+pub struct KeyFindings<'a> {
+    pub counts: &'a KeyCounts,
+    pub selector: OutdatedSelector,
+    pub names: SettingNames,
+    /// Whether recovery has created the replay.
+    pub is_automatic: bool,
+    /// Whether the records go to consumers.
+    pub is_replay: bool,
+}
+
+impl KeyFindings<'_> {
+    pub fn list(&self) -> Vec<PreflightFinding> {
+        let for_consumers = [self.check_unknown(), self.check_overtaking(), self.check_copies()];
+        let for_consumers = for_consumers.into_iter().filter(|_| self.is_replay);
+        [self.check_outdated()].into_iter().chain(for_consumers).flatten().collect()
+    }
+
+    fn describe_share(&self, count: u64) -> String {
+        format!("{} of {}", with_separators(count), with_separators(self.counts.selected))
+    }
+
+    fn check_outdated(&self) -> Option<PreflightFinding> {
+        let count = Some(self.counts.outdated).filter(|count| *count > 0)?;
+        let verb =
+            if count == 1 { "has a newer record with its key" } else { "have a newer record with their key" };
+        let examples =
+            Vec::from_iter(self.counts.examples.iter().map(|example| self.describe_example(example)));
+        let found = format!("{} {verb}", self.describe_share(count));
+        let for_example = if count > examples.len() as u64 { "for example, " } else { "" };
+        let examples = format!("{for_example}{}", examples.join(", "));
+        if !self.is_replay {
+            return Some(PreflightFinding::info(FindingCode::Outdated, format!("{found}: {examples}")));
+        }
+        let remedy = match (self.selector, self.names) {
+            // The commands and the buttons follow the findings.
+            (OutdatedSelector::Only, _) | (_, SettingNames::Flags | SettingNames::Form(_)) => "",
+            _ if self.is_automatic => ". To leave them, set recovery.select.outdated to Exclude",
+            (_, SettingNames::Fields) => {
+                ". Replay the others with select.outdated: Exclude, and discard these with select.outdated: Only"
+            }
+        };
+        let message = format!("{found}, so a replay can overwrite newer data: {examples}{remedy}");
+        Some(PreflightFinding::warning(FindingCode::Outdated, message))
+    }
+
+    /// A key is hidden wherever the body is, so no status has one.
+    fn describe_example(&self, OutdatedExample { id, key, newer }: &OutdatedExample) -> String {
+        match self.names {
+            SettingNames::Fields => format!("{id} precedes {newer}"),
+            SettingNames::Flags | SettingNames::Form(_) => format!("{id} (key {key:?}) precedes {newer}"),
+        }
+    }
+
+    fn check_unknown(&self) -> Option<PreflightFinding> {
+        let count = Some(self.counts.unknown()).filter(|count| *count > 0)?;
+        let message = format!(
+            "for {} it is unknown whether their key has a newer record: {}",
+            self.describe_share(count),
+            describe_reasons(&self.counts.unknown)
+        );
+        Some(PreflightFinding::info(FindingCode::OutdatedUnknown, message))
+    }
+
+    fn check_overtaking(&self) -> Option<PreflightFinding> {
+        let count = Some(self.counts.overtaking).filter(|count| *count > 0)?;
+        let message = format!(
+            "for {} the plan leaves an earlier dead letter with the same key behind, which will then be outdated",
+            self.describe_share(count)
+        );
+        Some(PreflightFinding::warning(FindingCode::EarlierRecordLeft, message))
+    }
+
+    fn check_copies(&self) -> Option<PreflightFinding> {
+        let count = Some(self.counts.copies).filter(|count| *count > 0)?;
+        let message = format!(
+            "{} are further copies of a selected record, with the same first position: consumers get each copy",
+            self.describe_share(count)
+        );
+        Some(PreflightFinding::warning(FindingCode::RecordCopies, message))
+    }
+
+    /// Replaces the refusal of a compacted target, unless the target is another topic than the one that was checked.
+    pub fn check_compacted_target(&self, topic: &str) -> Option<PreflightFinding> {
+        let KeyCounts { outdated, unchecked_in_target, .. } = self.counts;
+        if *unchecked_in_target > 0 || !self.is_replay {
+            return None;
+        }
+        let risky = outdated + self.counts.unknown();
+        if risky == 0 {
+            let message =
+                format!("the topic {topic:?} is compacted, so a record stays if it becomes outdated");
+            return Some(PreflightFinding::info(FindingCode::TargetCompacted, message));
+        }
+        let message = format!(
+            "the topic {topic:?} is compacted, and {} can replace the newer value of their key: leave them out with {}, or use {}",
+            self.describe_share(risky),
+            self.names.excluding_outdated(),
+            self.names.accepted_loss("overflow", "Overflow")
+        );
+        Some(PreflightFinding::error(FindingCode::TargetCompacted, message))
+    }
+}

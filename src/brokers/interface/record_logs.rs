@@ -1,0 +1,39 @@
+//! The topics in which dead letters first were. They show whether a key has a newer record.
+
+use std::collections::BTreeMap;
+use std::ops::{ControlFlow, Range};
+
+use futures::future::BoxFuture;
+use redrive_replay::kafka::record::Record;
+use redrive_replay::keys::LogRange;
+
+use super::error::BrokerError;
+
+/// Takes the records of a read, and can end it.
+pub(crate) type RecordVisitor<'a> = &'a mut (dyn FnMut(Record) -> ControlFlow<()> + Send);
+
+/// A read joins no consumer group, and sees only committed records.
+pub(crate) trait RecordLogs: Send + Sync {
+    /// The offsets of each partition.
+    ///
+    /// # Errors
+    /// [`BrokerError::Forbidden`] if the user may not read the topic, and [`BrokerError::NotFound`] if it is missing or was
+    /// recreated since the last call.
+    fn ranges<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<BTreeMap<i32, Range<i64>>, BrokerError>>;
+
+    /// Breaks if the visitor does.
+    fn read<'a>(
+        &'a self,
+        range: &'a LogRange,
+        visitor: RecordVisitor<'a>,
+    ) -> BoxFuture<'a, Result<ControlFlow<()>, BrokerError>>;
+
+    /// False if the broker does not report it.
+    fn is_compacted<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>>;
+
+    /// The records in the retry topics of a work topic that their consumers have not committed, as far as ACLs show them.
+    fn waiting_retries<'a>(
+        &'a self,
+        work_topic: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<LogRange>, BrokerError>>;
+}

@@ -1,0 +1,224 @@
+//! Reads the work topics into a history, within limits of bytes and time. What it can't read stays unknown.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures::{StreamExt, stream};
+use redrive_replay::kafka::record::{Record, ReplayedCopy};
+use redrive_replay::keys::{LogRange, OutdatedSelector, SharedHistory, UnknownReason};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
+
+use crate::brokers::interface::{BrokerError, RecordLogs};
+
+pub(super) const TIME_LIMIT: Duration = Duration::from_secs(30);
+/// Of keys, values and headers.
+const BYTE_LIMIT: u64 = 1 << 30;
+const PARALLEL_READS: usize = 4;
+/// A run reads the new records of its work topic at most this often.
+const UPDATE_INTERVAL: Duration = Duration::from_millis(500);
+
+pub(super) struct LogReader<'a> {
+    pub(super) logs: &'a dyn RecordLogs,
+    pub(super) history: &'a SharedHistory,
+}
+
+impl LogReader<'_> {
+    /// Returns whether any dead letter can have a later record.
+    pub(super) async fn open(&self, target: Option<&str>) -> Result<bool, BrokerError> {
+        let work_topics = self.history.read().work_topics();
+        let mut has_records = false;
+        for topic in &work_topics {
+            if topic.is_empty() {
+                self.history.write().coverage.fail(topic, UnknownReason::NoOffset);
+                continue;
+            }
+            match self.logs.ranges(topic).await {
+                Ok(ranges) => has_records |= self.history.write().open_work_topic(topic, &ranges),
+                Err(error) => self.on_error(topic, error)?,
+            }
+        }
+        if let Some(topic) =
+            target.filter(|target| has_records && work_topics.iter().all(|topic| topic != target))
+        {
+            let ranges = self.logs.ranges(topic).await;
+            self.history.write().open_target(topic, ranges.as_ref().unwrap_or(&Default::default()));
+            ranges.map_or_else(|error| self.on_error(topic, error), |_| Ok(()))?;
+        }
+        Ok(has_records)
+    }
+
+    /// Only a selection that depends on the result fails, and only with an error that another attempt can avoid.
+    fn on_error(&self, topic: &str, error: BrokerError) -> Result<(), BrokerError> {
+        let mut history = self.history.write();
+        let why = match error {
+            _ if error.is_transient() && history.selector != OutdatedSelector::Include => return Err(error),
+            BrokerError::Forbidden { .. } => UnknownReason::Forbidden,
+            BrokerError::NotFound { .. } => UnknownReason::Expired,
+            _ => UnknownReason::Unreadable,
+        };
+        tracing::debug!(topic, %error, "it is unknown whether the keys have newer records");
+        history.coverage.fail(topic, why);
+        Ok(())
+    }
+
+    /// `gap` is why some dead letters were not read.
+    async fn update_failures(&self, gap: Option<UnknownReason>) -> Result<(), BrokerError> {
+        self.history.write().forget_retries();
+        let read =
+            timeout(TIME_LIMIT, self.read_recent_failures()).await.unwrap_or(Ok(ControlFlow::Break(())));
+        let gap = match read {
+            Ok(flow) => gap.or(flow.is_break().then_some(UnknownReason::ReadLimit)),
+            Err(error)
+                if self.history.read().selector != OutdatedSelector::Include && error.is_transient() =>
+            {
+                return Err(error);
+            }
+            Err(_) => Some(UnknownReason::Unreadable),
+        };
+        self.history.write().end_failures(gap);
+        Ok(())
+    }
+
+    pub(super) async fn read_back(&self, gap: Option<UnknownReason>) -> Result<(), BrokerError> {
+        self.update_failures(gap).await?;
+        let bytes = AtomicU64::new(0);
+        let read = async {
+            loop {
+                let ranges = self.history.read().coverage.older_ranges();
+                if ranges.is_empty() || self.read_ranges(ranges, &bytes).await?.is_break() {
+                    return Ok(());
+                }
+            }
+        };
+        timeout(TIME_LIMIT, read).await.unwrap_or(Ok(()))
+    }
+
+    /// The new dead letters come last, because records move there from the retry topics.
+    async fn read_recent_failures(&self) -> Result<ControlFlow<()>, BrokerError> {
+        let work_topics = self.history.read().work_topics();
+        let bytes = AtomicU64::new(0);
+        for topic in work_topics.iter().filter(|topic| !topic.is_empty()) {
+            for range in self.logs.waiting_retries(topic).await? {
+                if self.read_failures(&range, true, &bytes).await?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
+            }
+        }
+        let topics = self.history.read().dead_letters.open_topics();
+        for topic in topics {
+            let current = self.logs.ranges(&topic).await?;
+            let ranges = self.history.write().dead_letters.newer_ranges(&topic, &current);
+            for range in ranges {
+                if self.read_failures(&range, false, &bytes).await?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
+                self.history.write().dead_letters.on_read(&range, None);
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// A record that a replay has put into a retry topic has not failed there.
+    async fn read_failures(
+        &self,
+        range: &LogRange,
+        is_retrying: bool,
+        bytes: &AtomicU64,
+    ) -> Result<ControlFlow<()>, BrokerError> {
+        let mut add = |record: Record| {
+            let flow = count_bytes(&record, bytes);
+            if ReplayedCopy::of(&record, &range.topic).is_none() {
+                self.history.write().add_failure(&record.into_message(&range.topic, ""), is_retrying);
+            }
+            flow
+        };
+        self.logs.read(range, &mut add).await
+    }
+
+    /// Breaks at the limit of bytes.
+    async fn read_ranges(
+        &self,
+        ranges: Vec<LogRange>,
+        bytes: &AtomicU64,
+    ) -> Result<ControlFlow<()>, BrokerError> {
+        let mut reads =
+            stream::iter(ranges).map(|range| self.read_range(range, bytes)).buffer_unordered(PARALLEL_READS);
+        while let Some(flow) = reads.next().await {
+            if flow?.is_break() {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    async fn read_range(&self, range: LogRange, bytes: &AtomicU64) -> Result<ControlFlow<()>, BrokerError> {
+        let mut newest = None;
+        let mut add = |record: Record| {
+            newest = newest.max(Some(record.timestamp));
+            self.history.write().add_record(&range.topic, &record);
+            count_bytes(&record, bytes)
+        };
+        match self.logs.read(&range, &mut add).await {
+            Ok(ControlFlow::Break(())) => return Ok(ControlFlow::Break(())),
+            Ok(ControlFlow::Continue(())) => self.history.write().coverage.on_read(&range, newest),
+            Err(error) => self.on_error(&range.topic, error)?,
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// Reads the records that have arrived since the last read.
+    async fn read_on(&self) -> Result<(), BrokerError> {
+        if self.history.read().has_retrying_records() {
+            self.update_failures(None).await?;
+        }
+        let topics = self.history.read().coverage.open_topics();
+        let bytes = AtomicU64::new(0);
+        for topic in topics {
+            let ranges = match self.logs.ranges(&topic).await {
+                Ok(current) => self.history.write().coverage.newer_ranges(&topic, &current),
+                Err(error) => self.on_error(&topic, error).map(|()| Vec::new())?,
+            };
+            let read = timeout(TIME_LIMIT, self.read_ranges(ranges, &bytes)).await;
+            if read.unwrap_or(Ok(ControlFlow::Break(())))?.is_break() {
+                self.history.write().coverage.fail(&topic, UnknownReason::ReadLimit);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn count_bytes(record: &Record, total: &AtomicU64) -> ControlFlow<()> {
+    match total.fetch_add(record.content_size() as u64, Ordering::Relaxed) {
+        0..BYTE_LIMIT => ControlFlow::Continue(()),
+        _ => ControlFlow::Break(()),
+    }
+}
+
+/// Keeps the history of a run current.
+pub(crate) struct HistoryUpdates {
+    pub(crate) history: SharedHistory,
+    logs: Arc<dyn RecordLogs>,
+    /// When the last update began.
+    last: Mutex<Option<Instant>>,
+}
+
+impl HistoryUpdates {
+    pub(crate) fn new(history: SharedHistory, logs: Arc<dyn RecordLogs>) -> Self {
+        Self { history, logs, last: Mutex::default() }
+    }
+
+    /// Reads nothing unless outdated records stay. Safe to cancel.
+    pub(crate) async fn update(&self) -> Result<(), BrokerError> {
+        let mut last = self.last.lock().await;
+        let is_due = last.is_none_or(|last| last.elapsed() >= UPDATE_INTERVAL);
+        if is_due && self.history.read().selector == OutdatedSelector::Exclude {
+            let began = Instant::now();
+            LogReader { logs: &*self.logs, history: &self.history }.read_on().await?;
+            *last = Some(began);
+        }
+        Ok(())
+    }
+}

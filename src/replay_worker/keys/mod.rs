@@ -1,0 +1,190 @@
+//! The reads for the history of a topic's keys. `redrive_replay::keys` draws the conclusions.
+
+mod logs;
+mod ordered_scan;
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::keys::{
+    KeyHistory, KeyedLetters, LetterRole, OutdatedSelector, SharedHistory, UnknownReason,
+};
+use redrive_replay::message::Message;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::log_scope::LogScope;
+use redrive_replay::settings::{ReplayTarget, RunFence};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::logs::HistoryUpdates;
+use self::logs::{LogReader, TIME_LIMIT};
+pub(crate) use self::ordered_scan::scan_in_key_order;
+use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, RecordLogs, ScanError};
+
+/// If there are more dead letters beside the named ones, or more settled ones, they are read only if a selected key has a
+/// later record.
+const MAX_EAGER_READ: u64 = 2_000;
+const MAX_LETTERS_FOR_IDS: u64 = 1_000_000;
+
+type RoleFinder = Arc<Mutex<dyn FnMut(&mut Message) -> LetterRole + Send>>;
+
+pub(crate) struct HistoryRead {
+    pub(crate) selector: OutdatedSelector,
+    /// Whether to read the work topics even if the selector takes all records.
+    pub(crate) counts_outdated: bool,
+    /// Whether a compacted target changes the selector, because no user reviews the plan.
+    pub(crate) protects_compacted: bool,
+    pub(crate) frameworks: FrameworkTable,
+    /// For the dead letters that name no topic.
+    pub(crate) work_topic: String,
+    /// Set if the records move to consumers.
+    pub(crate) target: Option<String>,
+    /// Set if the selection names its records.
+    pub(crate) ids: Vec<String>,
+    pub(crate) scan_limit: u64,
+    pub(crate) find_role: RoleFinder,
+}
+
+impl HistoryRead {
+    /// For a reader that moves nothing. `find_role` may remove headers.
+    pub(crate) fn new(
+        frameworks: FrameworkTable,
+        work_topic: Option<&String>,
+        scan_limit: u64,
+        find_role: impl FnMut(&mut Message) -> LetterRole + Send + 'static,
+    ) -> Self {
+        Self {
+            selector: OutdatedSelector::Include,
+            counts_outdated: true,
+            protects_compacted: false,
+            frameworks,
+            work_topic: work_topic.cloned().unwrap_or_default(),
+            target: None,
+            ids: Vec::new(),
+            scan_limit,
+            find_role: Arc::new(Mutex::new(find_role)),
+        }
+    }
+
+    pub(crate) fn of_run(
+        run: &RunSettings,
+        find_role: impl FnMut(&mut Message) -> LetterRole + Send + 'static,
+    ) -> Self {
+        let target = match &run.target {
+            ReplayTarget::Queue(topic) if !run.compatibility.only_stores => Some(topic),
+            _ => None,
+        };
+        let work_topic = run.criteria.queues.work_queue.as_ref().or(target);
+        Self {
+            selector: run.outdated,
+            protects_compacted: run.criteria.recovery.is_some(),
+            target: target.filter(|topic| !topic.is_empty()).cloned(),
+            ids: run.criteria.message_ids.iter().cloned().collect(),
+            ..Self::new(run.frameworks.clone(), work_topic, run.limits.scan, find_role)
+        }
+    }
+
+    pub(crate) fn of_selection(run: &RunSettings, classifier: ReplayClassifier, fence: RunFence) -> Self {
+        let withheld = run.withheld.clone();
+        Self::of_run(run, move |message| classifier.role_of(message, &withheld, fence))
+    }
+
+    /// `queue` is the whole topic. `None` on a broker without keys.
+    pub(crate) async fn run(
+        mut self,
+        queue: &dyn DeadLetterQueue,
+        stop: &CancellationToken,
+    ) -> Result<Option<SharedHistory>, ScanError> {
+        let Some(logs) = queue.record_logs().filter(|_| queue.state().is_some()) else { return Ok(None) };
+        if let Some(target) = self.target.as_ref().filter(|_| self.protects_compacted)
+            && self.selector == OutdatedSelector::Include
+            && logs.is_compacted(target).await?
+        {
+            self.selector = OutdatedSelector::Exclude;
+        }
+        let is_large = |queue: &dyn DeadLetterQueue| queue.max_messages() > Some(MAX_EAGER_READ);
+        let end = queue.end_offsets().filter(|_| !self.ids.is_empty() && is_large(queue));
+        let named = end.and_then(|after| queue.seek(&LogScope { ids: self.ids.clone(), after }));
+        if named.is_some() || queue.settled(u64::MAX).as_deref().is_some_and(is_large) {
+            let history = self.read(named.as_deref().unwrap_or(queue), false, &*logs, stop).await?;
+            if !history.read().has_newer_records() {
+                return Ok(Some(history));
+            }
+        }
+        if !self.ids.is_empty() {
+            self.scan_limit = self.scan_limit.max(MAX_LETTERS_FOR_IDS);
+        }
+        self.read(queue, true, &*logs, stop).await.map(Some)
+    }
+
+    async fn read(
+        &self,
+        queue: &dyn DeadLetterQueue,
+        reads_settled: bool,
+        logs: &dyn RecordLogs,
+        stop: &CancellationToken,
+    ) -> Result<SharedHistory, ScanError> {
+        let letters = KeyedLetters::new(self.frameworks.clone(), &self.work_topic);
+        let visitor = LetterVisitor { letters, find_role: self.find_role.clone() };
+        let scan = queue.scan(self.scan_limit, stop, visitor).await?;
+        let mut gap = (scan.counts.read >= self.scan_limit).then_some(UnknownReason::ReadLimit);
+        let history = SharedHistory::new(KeyHistory::new(scan.visitor.letters, self.selector));
+        if self.counts_outdated || self.selector != OutdatedSelector::Include {
+            if let Some(end) = queue.end_offsets() {
+                history.write().follow_dead_letters(queue.name(), &end.offsets);
+            }
+            let reader = LogReader { logs, history: &history };
+            let read = async {
+                if !reader.open(self.target.as_deref()).await? {
+                    return Ok(());
+                }
+                if reads_settled {
+                    gap = gap.or(read_settled(queue, &history, stop).await?);
+                }
+                Ok::<_, ScanError>(reader.read_back(gap).await?)
+            };
+            stop.run_until_cancelled(Box::pin(read)).await.ok_or(ScanError::Cancelled)??;
+        }
+        history.write().end_read();
+        Ok(history)
+    }
+}
+
+struct LetterVisitor {
+    letters: KeyedLetters,
+    find_role: RoleFinder,
+}
+
+impl MessageVisitor for LetterVisitor {
+    fn visit(&mut self, message: Message) {
+        self.letters.add(message, &mut *self.find_role.lock());
+    }
+}
+
+struct FailureVisitor(SharedHistory);
+
+impl MessageVisitor for FailureVisitor {
+    fn visit(&mut self, message: Message) {
+        self.0.write().add_failure(&message, false);
+    }
+}
+
+/// A replayed or discarded record has failed too. Returns why some were not read.
+async fn read_settled(
+    queue: &dyn DeadLetterQueue,
+    history: &SharedHistory,
+    stop: &CancellationToken,
+) -> Result<Option<UnknownReason>, ScanError> {
+    let Some(settled) = queue.settled(u64::MAX) else { return Ok(None) };
+    let stop = stop.child_token();
+    let mut scan = pin!(settled.scan(u64::MAX, &stop, FailureVisitor(history.clone())));
+    if let Ok(scanned) = timeout(TIME_LIMIT, &mut scan).await {
+        return scanned.map(|_| None);
+    }
+    stop.cancel();
+    drop(scan.await);
+    Ok(Some(UnknownReason::ReadLimit))
+}

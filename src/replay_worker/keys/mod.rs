@@ -129,7 +129,10 @@ impl HistoryRead {
     ) -> Result<SharedHistory, ScanError> {
         let letters = KeyedLetters::new(self.frameworks.clone(), &self.work_topic);
         let visitor = LetterVisitor { letters, find_role: self.find_role.clone() };
-        let scan = queue.scan(self.scan_limit, stop, visitor).await?;
+        let mut scan = queue.scan(self.scan_limit, stop, visitor).await?;
+        if scan.visitor.letters.needs_second_read() {
+            scan = queue.scan(self.scan_limit, stop, scan.visitor).await?;
+        }
         let mut gap = (scan.counts.read >= self.scan_limit).then_some(UnknownReason::ReadLimit);
         let history = SharedHistory::new(KeyHistory::new(scan.visitor.letters, self.selector));
         if self.counts_outdated || self.selector != OutdatedSelector::Include {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use super::history::KeyHistory;
-use super::letters::KeyId;
+use super::letter::KeyId;
 use super::state::{KeyState, NewerRecord, UnknownReason};
 use crate::kafka::record::{RecordPosition, RecordView, original_key};
 use crate::message::Message;
@@ -54,7 +54,7 @@ impl KeyCounts {
         self.copies += u64::from(place.is_copy);
         self.unchecked_in_target +=
             u64::from(target.is_none() || history.work_topic(record.position) != target);
-        match history.state(message).unwrap_or(KeyState::Unknown(UnknownReason::ReadLimit)) {
+        match history.selected_state(message) {
             KeyState::Current => {}
             KeyState::Unknown(why) => *self.unknown.entry(why).or_default() += 1,
             KeyState::Outdated(newer) => {

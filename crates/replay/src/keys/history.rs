@@ -6,7 +6,8 @@ use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use super::coverage::LogCoverage;
-use super::letters::{FailedAttempt, KeyId, KeyedLetter, KeyedLetters, LetterPlace, LetterRole, LogPlace};
+use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace};
+use super::letters::KeyedLetters;
 use super::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};
 use crate::kafka::record::{Record, RecordPosition, RecordView, ReplayedCopy};
 use crate::message::Message;
@@ -262,12 +263,17 @@ impl KeyHistory {
         found.ok().map(|position| self.by_id[position] as usize)
     }
 
-    /// `None` for a dead letter that was not selected when the history was read.
+    /// `None` for a dead letter that was not selected when the history was read, or whose key it has not kept.
     pub fn state(&self, message: &Message) -> Option<KeyState> {
         match KeyId::of(message) {
             Some(_) => self.state_at(RecordView::of(&message.properties)?.position),
             None => Some(KeyState::Current),
         }
+    }
+
+    /// For a dead letter that is known to be selected.
+    pub(crate) fn selected_state(&self, message: &Message) -> KeyState {
+        self.state(message).unwrap_or(KeyState::Unknown(UnknownReason::ReadLimit))
     }
 
     /// As [`Self::state`], by the id of a dead letter with a key.

@@ -1,136 +1,10 @@
 //! The dead letters of a topic, in the order of their keys' records.
 
-use std::collections::HashMap;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
-
+use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterRole, LogPlace, NameTable};
+use super::sample::KeySample;
 use crate::framework::FrameworkTable;
-use crate::kafka::names::is_same_group;
-use crate::kafka::record::{
-    RecordOrigin, RecordPosition, RecordSource, RecordView, TopicPosition, consumer_group, original_key,
-};
+use crate::kafka::record::{RecordOrigin, RecordSource, RecordView, TopicPosition, consumer_group};
 use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
-
-/// The hash of a key. It has 128 bits, because a collision could have a dead letter discarded as outdated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct KeyId([u64; 2]);
-
-impl KeyId {
-    /// `None` for a null key, and for a message that is no record.
-    pub fn of(message: &Message) -> Option<Self> {
-        original_key(&message.properties).map(Self::of_bytes)
-    }
-
-    pub(crate) fn of_bytes(key: &[u8]) -> Self {
-        Self::hash(key)
-    }
-
-    fn hash(value: impl Hash) -> Self {
-        let hasher = BuildHasherDefault::<DefaultHasher>::new();
-        Self([0_u8, 1].map(|half| hasher.hash_one((half, &value))))
-    }
-}
-
-/// What a replay does with a dead letter, before the selector for outdated records applies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LetterRole {
-    Selected(Fingerprint),
-    /// Recovery replays it later, or leaves it to a user's replay. The later records of its key wait for it.
-    Delayed,
-    Other,
-}
-
-/// A position with the number of its topic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct LogPlace {
-    pub(super) topic: u32,
-    pub(super) partition: i32,
-    pub(super) offset: i64,
-}
-
-/// Numbers the names of topics and groups.
-#[derive(Debug, Default)]
-pub(super) struct NameTable {
-    numbers: HashMap<String, u32>,
-    names: Vec<String>,
-}
-
-impl NameTable {
-    pub(super) fn number(&mut self, name: &str) -> u32 {
-        self.find(name).unwrap_or_else(|| {
-            let number = self.names.len() as u32;
-            self.numbers.insert(name.to_owned(), number);
-            self.names.push(name.to_owned());
-            number
-        })
-    }
-
-    pub(super) fn find(&self, name: &str) -> Option<u32> {
-        self.numbers.get(name).copied()
-    }
-
-    pub(super) fn name(&self, number: u32) -> &str {
-        &self.names[number as usize]
-    }
-}
-
-#[derive(Debug)]
-pub(super) struct KeyedLetter {
-    /// Without a key, it stands for the first position, so that the copies of a record are together.
-    pub(super) key: KeyId,
-    pub(super) has_key: bool,
-    pub(super) id: RecordPosition,
-    pub(super) first: Option<LogPlace>,
-    pub(super) role: LetterRole,
-    /// The consumer group in which it has failed, if that is known.
-    pub(super) group: Option<u32>,
-    /// Its partition in the work topic. Records in different partitions have no order, even if they share a key.
-    partition: Option<i32>,
-    /// The partition and the offset of its first dead letter, if that was recorded.
-    arrival: Option<RecordPosition>,
-    arrival_millis: u64,
-}
-
-impl KeyedLetter {
-    pub(super) fn is_ordered_with(&self, other: &Self) -> bool {
-        (self.key, self.partition) == (other.key, other.partition)
-    }
-}
-
-/// How a dead letter relates to the others of its key.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct LetterPlace {
-    pub(super) is_taken: bool,
-    /// An earlier record is delayed, so this one must wait too.
-    pub(super) is_behind_delayed: bool,
-    /// An earlier record stays in the topic, and is not known to be outdated.
-    pub(super) overtakes: bool,
-    /// Whether an earlier record is taken too.
-    pub(super) follows: bool,
-    /// Whether that record has the same first position.
-    pub(super) is_copy: bool,
-}
-
-/// One attempt of a consumer that has failed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct FailedAttempt {
-    pub(super) place: LogPlace,
-    /// The number of the replay whose copy has failed, or 0 for the record at that place.
-    pub(super) replay: u32,
-    /// `None` if it is unknown. A replayed record can fail in the group of its target.
-    pub(super) group: Option<u32>,
-    /// Whether the record waits in a retry topic, where it can still succeed.
-    pub(super) is_retrying: bool,
-}
-
-impl FailedAttempt {
-    /// A record that has failed in another group has still reached this one.
-    pub(super) fn concerns(&self, group: Option<u32>, groups: &NameTable) -> bool {
-        self.group
-            .zip(group)
-            .is_none_or(|(own, other)| own == other || is_same_group(groups.name(own), groups.name(other)))
-    }
-}
 
 /// Takes the dead letters of one read.
 #[derive(Debug)]
@@ -142,6 +16,7 @@ pub struct KeyedLetters {
     pub(super) groups: NameTable,
     pub(super) letters: Vec<KeyedLetter>,
     pub(super) failures: Vec<FailedAttempt>,
+    pub(super) sample: KeySample,
 }
 
 impl KeyedLetters {
@@ -153,6 +28,7 @@ impl KeyedLetters {
             groups: NameTable::default(),
             letters: Vec::new(),
             failures: Vec::new(),
+            sample: KeySample::default(),
         }
     }
 
@@ -163,11 +39,12 @@ impl KeyedLetters {
         let first = origin.first.as_ref().map(|first| self.place(first));
         let own_key = KeyId::of(&message);
         let Some(key) = own_key.or_else(|| first.map(KeyId::hash)) else { return };
-        let group = own_key.and_then(|_| self.add_attempts(&message, &origin, false));
+        let is_kept = self.sample.keeps(key);
+        let group = own_key.filter(|_| is_kept).and_then(|_| self.add_attempts(&message, &origin, false));
         let partition =
             first.map(|first| first.partition).or_else(|| RecordSource::of(&message.properties).partition);
         let role = find_role(&mut message);
-        self.letters.push(KeyedLetter {
+        let letter = KeyedLetter {
             key,
             has_key: own_key.is_some(),
             id,
@@ -177,7 +54,22 @@ impl KeyedLetters {
             partition,
             arrival: origin.arrival,
             arrival_millis: origin.arrival_millis.unwrap_or_default(),
-        });
+        };
+        self.sample.observe(&letter);
+        if is_kept {
+            self.letters.push(letter);
+            self.sample.shrink(&mut self.letters);
+        }
+    }
+
+    /// Ends the first read. Returns whether all dead letters must be added once more.
+    pub fn needs_second_read(&mut self) -> bool {
+        let is_needed = self.sample.require_keys();
+        if is_needed {
+            self.letters.clear();
+            self.failures.clear();
+        }
+        is_needed
     }
 
     pub(super) fn add_failure(&mut self, message: &Message, is_retrying: bool) {
@@ -211,6 +103,7 @@ impl KeyedLetters {
     /// Sorts the records of each key by the best evidence that they have in common: their offsets in the work topic, else
     /// the offsets of their first dead letters, else the timestamps of those.
     pub(super) fn sort(&mut self) {
+        self.letters.shrink_to_fit();
         self.letters
             .sort_unstable_by_key(|letter| (letter.key, letter.partition, letter.arrival_millis, letter.id));
         for of_key in self.letters.chunk_by_mut(KeyedLetter::is_ordered_with).filter(|all| all.len() > 1) {

@@ -8,15 +8,17 @@
 //! 3. It takes the work topic, from the newest records back to the oldest selected dead letter ([`coverage`]). A read
 //!    that ends at a limit thus leaves only the old dead letters unknown.
 //!
-//! Memory follows the dead letters, and not the size of the work topic.
+//! Memory follows the dead letters, and not the size of the work topic. Of very many, it keeps a [`sample`].
 
 mod counts;
 mod coverage;
 mod history;
 mod left_out;
+mod letter;
 mod letters;
 mod order;
 mod passes;
+mod sample;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -26,7 +28,8 @@ pub(crate) use self::counts::OutdatedExample;
 pub use self::coverage::{LogCoverage, LogRange};
 pub use self::history::{KeyHistory, SharedHistory};
 pub(crate) use self::left_out::{LeftOutRecords, describe_reasons};
-pub use self::letters::{KeyId, KeyedLetters, LetterRole};
+pub use self::letter::{KeyId, LetterRole};
+pub use self::letters::KeyedLetters;
 pub use self::order::KeySequence;
 pub use self::passes::PassOrder;
 pub use self::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::history::KeyHistory;
-use super::letters::{KeyId, KeyedLetter, LetterPlace, LetterRole};
+use super::letter::{KeyId, KeyedLetter, LetterPlace, LetterRole};
 use super::passes::PassOrder;
 use super::state::KeyState;
 use crate::kafka::record::{RecordPosition, RecordView};

@@ -67,17 +67,26 @@ struct Topics {
     limit: Option<usize>,
     failure_gap: Option<UnknownReason>,
     selector: OutdatedSelector,
+    max_letters: Option<usize>,
 }
 
 impl Topics {
-    /// Also returns how many records it has read.
-    fn read(&self) -> (KeyHistory, usize) {
-        let mut letters = KeyedLetters::new(FrameworkTable::default(), TOPIC);
+    fn add_letters(&self, letters: &mut KeyedLetters) {
         self.selected
             .iter()
             .for_each(|one| letters.add(one.clone(), |one| LetterRole::Selected(Fingerprint::of(one))));
         self.delayed.iter().for_each(|one| letters.add(one.clone(), |_| LetterRole::Delayed));
         self.unselected.iter().for_each(|one| letters.add(one.clone(), |_| LetterRole::Other));
+    }
+
+    /// Also returns how many records it has read.
+    fn read(&self) -> (KeyHistory, usize) {
+        let mut letters = KeyedLetters::new(FrameworkTable::default(), TOPIC);
+        letters.sample.max_letters = self.max_letters.unwrap_or(usize::MAX);
+        self.add_letters(&mut letters);
+        if letters.needs_second_read() {
+            self.add_letters(&mut letters);
+        }
         let mut history = KeyHistory::new(letters, self.selector);
         let mut ranges = BTreeMap::new();
         for record in &self.work {
@@ -387,4 +396,43 @@ proptest! {
         let (first, second): (Vec<u8>, Vec<u8>) = admitted.iter().partition(|record| **record < 15);
         prop_assert!(remaining.is_empty() && first.is_sorted() && second.is_sorted(), "{admitted:?}");
     }
+}
+
+/// Two records for each of 500 keys, and room for 100 dead letters. All first records have failed.
+fn large_topics() -> (Topics, Vec<Message>) {
+    let work = Vec::from_iter((0..1_000).map(|offset| record(&(offset % 500).to_string(), offset)));
+    let letters = Vec::from_iter(work[..500].iter().map(|one| failed(one, one.offset)));
+    (Topics { work, max_letters: Some(100), ..Topics::default() }, letters)
+}
+
+#[test]
+fn small_selection_of_a_large_topic_is_checked_completely() {
+    let (topics, mut unselected) = large_topics();
+    let selected = unselected.split_off(450);
+
+    let topics = Topics { selected, unselected, ..topics };
+
+    assert_eq!(topics.successors(), Vec::from_iter((950..1_000).map(Some)));
+    assert_eq!(topics.read().0.letters.letters.len(), 50);
+}
+
+#[test]
+fn large_selection_is_checked_in_part_and_the_rest_is_unknown() {
+    let (topics, selected) = large_topics();
+
+    let counts = Topics { selected, ..topics }.counts();
+
+    assert!((25..=100).contains(&counts.outdated), "{counts:?}");
+    assert_eq!(counts.outdated + counts.unknown(), 500);
+}
+
+#[test]
+fn large_selection_keeps_every_key_that_is_out_of_order() {
+    let (topics, _) = large_topics();
+    let after_a_test = topics.work[20..].iter().chain(&topics.work[..20]);
+    let selected = after_a_test.zip(0..).map(|(record, id)| failed(record, id)).collect();
+
+    let sequences = Topics { selected, ..topics }.read().0.to_sequences(false);
+
+    assert_eq!(sequences.iter().filter(|sequence| !sequence.is_in_topic_order).count(), 20);
 }

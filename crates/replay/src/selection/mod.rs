@@ -291,9 +291,9 @@ impl CompiledSelection {
         }
         if *answer == SelectionAnswer::Yes
             && self.leaves_outdated(message)
-            && let Some(state) = self.history.as_ref().and_then(|history| history.read().state(message))
+            && let Some(history) = &self.history
         {
-            self.notes.left_out.add(state);
+            self.notes.left_out.add(history.read().selected_state(message));
         }
         let is_visible = |selection: &Self| {
             *answer == SelectionAnswer::Yes || !selection.failure_context().is_hidden(message)

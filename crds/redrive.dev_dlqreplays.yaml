@@ -1270,6 +1270,10 @@ spec:
                         description: Records whose key has a newer record that has not failed.
                         format: int64
                         type: integer
+                      traced:
+                        description: Records whose first position was read from the work topic, because their writer has dropped a replay's headers.
+                        format: int64
+                        type: integer
                       unknown:
                         description: Records for which that is unknown. The findings have the reasons.
                         format: int64
@@ -1277,6 +1281,7 @@ spec:
                     required:
                     - following
                     - outdated
+                    - traced
                     - unknown
                     type: object
                   made:
@@ -1561,7 +1566,7 @@ spec:
                     format: int64
                     type: integer
                   replayedOutdated:
-                    description: Moved records whose key had a newer record. Only recovery on Kafka counts them.
+                    description: Moved records whose key had a newer record. On Kafka, recovery and replays with select.outdated Exclude count them.
                     format: int64
                     type: integer
                   returned:

@@ -1,5 +1,7 @@
 //! Dead letters whose key has a newer record, and the order of a key's records.
 
+mod writers;
+
 use std::process::{Command, Stdio};
 
 use redrive_testkit::kafka::Resource::{AllGroups, Topic};
@@ -62,7 +64,7 @@ fn find_command(printed: &Printed, selector: &str) -> Command {
 }
 
 #[tokio::test]
-async fn plan_counts_outdated_records_and_its_two_commands_settle_the_topic() {
+async fn plan_reads_work_topics_records_and_its_two_commands_settle_the_topic() {
     let orders = customers(&[]).await;
 
     let plan = orders

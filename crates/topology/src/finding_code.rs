@@ -138,6 +138,7 @@ finding_codes! {
     /// The plan leaves the dead letters of other queues.
     OtherQueues,
     Outdated,
+    OutdatedInTarget,
     OutdatedLeftOut,
     OutdatedUnknown,
     PartitionUnknown,

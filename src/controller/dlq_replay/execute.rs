@@ -22,7 +22,7 @@ use crate::controller::retry_pipeline::replay_endpoint;
 use crate::kubernetes::replay::WorkerInput;
 use crate::replay_worker::plan::NewPlan;
 use crate::resources::conditions::{ReplayReason, now};
-use crate::resources::{Admission, DlqReplay, ReplayRecord};
+use crate::resources::{Admission, DlqReplay, OutdatedRecords, ReplayRecord};
 
 /// The delay before the next decision; `None` waits for a change.
 pub(super) type Recheck = Option<Duration>;
@@ -144,8 +144,12 @@ async fn end(
     conclude(replay, update, context).await?;
     let outdated = replay.progress().and_then(|progress| progress.replayed_outdated);
     if let Some((pipeline, count)) = facts.pipeline.as_ref().zip(outdated).filter(|_| replay.is_automatic()) {
+        let remedy = match replay.spec.select.as_ref().and_then(|select| select.outdated) {
+            Some(OutdatedRecords::Exclude) => "its result names the newer records",
+            _ => "to leave such records, set recovery.select.outdated to Exclude",
+        };
         let note = format!(
-            "the replay {} has moved {} whose key had a newer record, which can overwrite newer data: to leave such records, set recovery.select.outdated to Exclude",
+            "the replay {} has moved {} whose key had a newer record, which can overwrite newer data: {remedy}",
             replay.name_any(),
             counted(count, "record")
         );

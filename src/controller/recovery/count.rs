@@ -132,7 +132,7 @@ async fn read_history(
 ) -> Result<Option<SharedHistory>, ScanError> {
     let classifier = build_classifier(run, dlq.max_header_size())?;
     let read = HistoryRead {
-        counts_outdated: false,
+        reads_work_topics: false,
         ..HistoryRead::of_selection(run, classifier, RunFence { count: 0, time: now })
     };
     read.run(dlq, stop).await

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::{StreamExt, stream};
 use redrive_replay::kafka::record::{Record, ReplayedCopy};
-use redrive_replay::keys::{LogRange, OutdatedSelector, SharedHistory, UnknownReason};
+use redrive_replay::keys::{KeyHistory, LogRange, OutdatedSelector, SharedHistory, UnknownReason};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -19,6 +19,11 @@ const BYTE_LIMIT: u64 = 1 << 30;
 const PARALLEL_READS: usize = 4;
 /// A run reads the new records of its work topic at most this often.
 const UPDATE_INTERVAL: Duration = Duration::from_millis(500);
+/// The last read of a run only adds to its result.
+const LAST_READ_LIMIT: Duration = Duration::from_secs(5);
+
+/// Adds a record of a topic to a history.
+type RecordTaker = fn(&mut KeyHistory, &str, &Record);
 
 pub(super) struct LogReader<'a> {
     pub(super) logs: &'a dyn RecordLogs,
@@ -82,13 +87,24 @@ impl LogReader<'_> {
         Ok(())
     }
 
-    pub(super) async fn read_back(&self, gap: Option<UnknownReason>) -> Result<(), BrokerError> {
+    pub(super) async fn read_back(
+        &self,
+        target: Option<&str>,
+        gap: Option<UnknownReason>,
+    ) -> Result<(), BrokerError> {
         self.update_failures(gap).await?;
         let bytes = AtomicU64::new(0);
         let read = async {
             loop {
                 let ranges = self.history.read().coverage.older_ranges();
-                if ranges.is_empty() || self.read_ranges(ranges, &bytes).await?.is_break() {
+                if !ranges.is_empty() {
+                    if self.read_ranges(ranges, KeyHistory::add_record, &bytes).await?.is_break() {
+                        return Ok(());
+                    }
+                } else if self.history.write().trace_copies() {
+                    self.open(target).await?;
+                    self.update_failures(None).await?;
+                } else {
                     return Ok(());
                 }
             }
@@ -142,10 +158,12 @@ impl LogReader<'_> {
     async fn read_ranges(
         &self,
         ranges: Vec<LogRange>,
+        take: RecordTaker,
         bytes: &AtomicU64,
     ) -> Result<ControlFlow<()>, BrokerError> {
-        let mut reads =
-            stream::iter(ranges).map(|range| self.read_range(range, bytes)).buffer_unordered(PARALLEL_READS);
+        let mut reads = stream::iter(ranges)
+            .map(|range| self.read_range(range, take, bytes))
+            .buffer_unordered(PARALLEL_READS);
         while let Some(flow) = reads.next().await {
             if flow?.is_break() {
                 return Ok(ControlFlow::Break(()));
@@ -154,11 +172,16 @@ impl LogReader<'_> {
         Ok(ControlFlow::Continue(()))
     }
 
-    async fn read_range(&self, range: LogRange, bytes: &AtomicU64) -> Result<ControlFlow<()>, BrokerError> {
+    async fn read_range(
+        &self,
+        range: LogRange,
+        take: RecordTaker,
+        bytes: &AtomicU64,
+    ) -> Result<ControlFlow<()>, BrokerError> {
         let mut newest = None;
         let mut add = |record: Record| {
             newest = newest.max(Some(record.timestamp));
-            self.history.write().add_record(&range.topic, &record);
+            take(&mut self.history.write(), &range.topic, &record);
             count_bytes(&record, bytes)
         };
         match self.logs.read(&range, &mut add).await {
@@ -181,7 +204,8 @@ impl LogReader<'_> {
                 Ok(current) => self.history.write().coverage.newer_ranges(&topic, &current),
                 Err(error) => self.on_error(&topic, error).map(|()| Vec::new())?,
             };
-            let read = timeout(TIME_LIMIT, self.read_ranges(ranges, &bytes)).await;
+            let read =
+                timeout(TIME_LIMIT, self.read_ranges(ranges, KeyHistory::add_new_record, &bytes)).await;
             if read.unwrap_or(Ok(ControlFlow::Break(())))?.is_break() {
                 self.history.write().coverage.fail(&topic, UnknownReason::ReadLimit);
             }
@@ -220,5 +244,13 @@ impl HistoryUpdates {
             *last = Some(began);
         }
         Ok(())
+    }
+
+    /// Reads the last replayed copies, which show whether a newer record has arrived before them.
+    pub(crate) async fn finish(&self) {
+        *self.last.lock().await = None;
+        if let Ok(Err(error)) = timeout(LAST_READ_LIMIT, self.update()).await {
+            tracing::debug!(%error, "the last records of the work topic were not read");
+        }
     }
 }

@@ -34,7 +34,7 @@ type RoleFinder = Arc<Mutex<dyn FnMut(&mut Message) -> LetterRole + Send>>;
 pub(crate) struct HistoryRead {
     pub(crate) selector: OutdatedSelector,
     /// Whether to read the work topics even if the selector takes all records.
-    pub(crate) counts_outdated: bool,
+    pub(crate) reads_work_topics: bool,
     /// Whether a compacted target changes the selector, because no user reviews the plan.
     pub(crate) protects_compacted: bool,
     pub(crate) frameworks: FrameworkTable,
@@ -58,7 +58,7 @@ impl HistoryRead {
     ) -> Self {
         Self {
             selector: OutdatedSelector::Include,
-            counts_outdated: true,
+            reads_work_topics: true,
             protects_compacted: false,
             frameworks,
             work_topic: work_topic.cloned().unwrap_or_default(),
@@ -135,7 +135,7 @@ impl HistoryRead {
         }
         let mut gap = (scan.counts.read >= self.scan_limit).then_some(UnknownReason::ReadLimit);
         let history = SharedHistory::new(KeyHistory::new(scan.visitor.letters, self.selector));
-        if self.counts_outdated || self.selector != OutdatedSelector::Include {
+        if self.reads_work_topics || self.selector != OutdatedSelector::Include {
             if let Some(end) = queue.end_offsets() {
                 history.write().follow_dead_letters(queue.name(), &end.offsets);
             }
@@ -147,7 +147,7 @@ impl HistoryRead {
                 if reads_settled {
                     gap = gap.or(read_settled(queue, &history, stop).await?);
                 }
-                Ok::<_, ScanError>(reader.read_back(gap).await?)
+                Ok::<_, ScanError>(reader.read_back(self.target.as_deref(), gap).await?)
             };
             stop.run_until_cancelled(Box::pin(read)).await.ok_or(ScanError::Cancelled)??;
         }

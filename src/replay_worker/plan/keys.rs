@@ -47,6 +47,7 @@ pub(super) fn add_keys(shown: &mut ReplayPlan, keys: &KeyFindings<'_>) {
         outdated: keys.counts.outdated.cast_signed(),
         unknown: keys.counts.unknown().cast_signed(),
         following: keys.counts.following.cast_signed(),
+        traced: keys.counts.traced.cast_signed(),
     });
     for finding in keys.list().into_iter().rev() {
         insert_by_severity(&mut shown.findings, Finding::of(&finding));

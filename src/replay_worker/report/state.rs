@@ -54,6 +54,8 @@ pub(in crate::replay_worker) struct Conclusion {
     pub(in crate::replay_worker) unfinished: Option<u64>,
     /// Originals that are in the queue again, beyond those that the engine has counted.
     pub(in crate::replay_worker) leftovers: u64,
+    /// Moved records that are outdated, beyond those that the run has counted.
+    pub(in crate::replay_worker) outdated: u64,
     pub(in crate::replay_worker) causes: Vec<CauseResult>,
 }
 
@@ -115,7 +117,7 @@ impl WorkerState {
         let mut status = ReplayProgress {
             returned: positive(part.findings.returned),
             unfinished: positive(conclusion.unfinished.unwrap_or(part.findings.unfinished)),
-            replayed_outdated: positive(part.replayed_outdated),
+            replayed_outdated: positive(part.replayed_outdated + conclusion.outdated),
             harmful_rate: part.findings.harmful_rate.map(u32::cast_signed),
             headers_dropped: part.findings.has_dropped_headers,
             unverified_exits: exits.causes.iter().cloned().collect(),

@@ -1,5 +1,7 @@
 //! From the end of a part to the outcome in its status.
 
+use std::collections::BTreeSet;
+
 use redrive_replay::run::{Part, PartEnd, PartResult, PartState};
 
 use super::{WorkResult, Worker};
@@ -7,6 +9,8 @@ use crate::replay_worker::report::causes::to_cause_results;
 use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts, with_unreviewed_warning};
 use crate::replay_worker::report::verdict::{Verdict, ended_before_count, with_exits};
 use crate::resources::ProgressOutcome;
+
+const MAX_LISTED_RECORDS: usize = 20;
 
 const UNDELIVERED: &str = "more messages have left the target than the broker has counted deliveries, so moved ones may have been purged or dropped, or have expired";
 
@@ -40,7 +44,7 @@ impl Worker {
             });
         }
         let outcome = self.with_leftovers(with_unverified_moves(outcome, state, verdict.as_ref()));
-        WorkResult::Ended(with_unreviewed_warning(outcome, plan))
+        WorkResult::Ended(with_unreviewed_warning(self.with_overwritten(outcome), plan))
     }
 
     fn to_outcome(
@@ -88,6 +92,24 @@ impl Worker {
             0 => ended,
             count => with(ended, &format!("{count} may still be in the target or its retry {queues}")),
         }
+    }
+
+    /// Adds the records that have become outdated between the last read of the work topic and their publish.
+    fn with_overwritten(&self, ended: ProgressOutcome) -> ProgressOutcome {
+        let newer = self.task.overwritten_records();
+        let count = newer.len();
+        if count == 0 {
+            return ended;
+        }
+        self.progress.conclude(|conclusion| conclusion.outdated = count as u64);
+        let positions = BTreeSet::from_iter(newer);
+        let listed =
+            Vec::from_iter(positions.iter().take(MAX_LISTED_RECORDS).map(ToString::to_string)).join(", ");
+        let others = if positions.len() > MAX_LISTED_RECORDS { " and others" } else { "" };
+        let text = format!(
+            "{count} became outdated just before they moved, and can have overwritten newer data: check the keys of the work topic's records {listed}{others}"
+        );
+        with(ended, &text)
     }
 
     /// Adds the originals that the counts of returns have found, as possible duplicates.

@@ -42,7 +42,11 @@ impl<'a> RunWorkers<'a> {
             audited: Some(AuditedFields::of(&task.effective_settings())),
             journal: Some(journal),
         };
-        drive(self.to_run(parts, options), transfer, &self, self.steering()).await
+        let driven = drive(self.to_run(parts, options), transfer, &self, self.steering()).await;
+        for worker in self.0 {
+            Box::pin(worker.task.read_last_records(&worker.stop)).await;
+        }
+        driven
     }
 
     /// Ends parts without a pass. The broker may be down.

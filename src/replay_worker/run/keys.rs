@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use redrive_replay::kafka::record::RecordPosition;
 use redrive_replay::keys::{KeySequence, LetterRole, OutdatedSelector};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
@@ -40,9 +41,10 @@ impl ReplayTask {
         if !self.needs_history() {
             return Ok(());
         }
+        let has_traced = self.plan.shown.keys.as_ref().is_some_and(|keys| keys.traced > 0);
         let read = HistoryRead {
             // Recovery reports how many outdated records it has moved.
-            counts_outdated: self.plan.run.criteria.recovery.is_some(),
+            reads_work_topics: has_traced || self.plan.run.criteria.recovery.is_some(),
             protects_compacted: false,
             ..self.to_history_read()?
         };
@@ -54,6 +56,19 @@ impl ReplayTask {
         self.discovered.history =
             history?.zip(logs).map(|(history, logs)| Arc::new(HistoryUpdates::new(history, logs)));
         Ok(())
+    }
+
+    /// Must follow the last publish.
+    pub(super) async fn read_last_records(&self, stop: &CancellationToken) {
+        if let Some(updates) = &self.discovered.history {
+            stop.run_until_cancelled(updates.finish()).await;
+        }
+    }
+
+    /// One position for each moved record that has followed a newer one.
+    pub(super) fn overwritten_records(&self) -> Vec<RecordPosition> {
+        let list = |updates: &Arc<HistoryUpdates>| updates.history.read().overwritten_records().to_vec();
+        self.discovered.history.as_ref().map(list).unwrap_or_default()
     }
 
     fn to_history_read(&self) -> Result<HistoryRead, ScanError> {

@@ -203,6 +203,8 @@ pub(crate) struct PlannedKeys {
     pub unknown: i64,
     /// Records that move after another matching record with their key.
     pub following: i64,
+    /// Records whose first position was read from the work topic, because their writer has dropped a replay's headers.
+    pub traced: i64,
 }
 
 /// Where the partitions of a topic ended when the plan was made.
@@ -426,7 +428,7 @@ pub(crate) struct ReplayProgress {
     pub unmovable_messages: Vec<String>,
     /// Messages that were skipped on purpose: an unknown origin, or too many replays.
     pub skipped: i64,
-    /// Moved records whose key had a newer record. Only recovery on Kafka counts them.
+    /// Moved records whose key had a newer record. On Kafka, recovery and replays with select.outdated Exclude count them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replayed_outdated: Option<i64>,
     /// Messages that may have been published twice.

@@ -87,7 +87,7 @@ fn guess_record_column(header: &str) -> Option<FrameworkColumn> {
     let column = match words.next()? {
         "topic" | "subject" => FrameworkColumn::WorkQueue,
         "partition" | "part" => FrameworkColumn::Partition,
-        "offset" => FrameworkColumn::Offset,
+        "offset" | "off" => FrameworkColumn::Offset,
         _ => return None,
     };
     let names_origin =

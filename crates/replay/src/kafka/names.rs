@@ -71,6 +71,10 @@ pub(crate) fn retry_delay(work_topic: &str, topic: &str) -> Option<Duration> {
     Some(Duration::from_millis(u64::from(*numbers.first()?)))
 }
 
+pub(crate) fn is_retry_name(topic: &str) -> bool {
+    splits(topic).any(|(stem, _)| retry_delay(stem, topic).is_some())
+}
+
 /// The role of `topic` among `topics`.
 pub fn topic_routes(topic: &str, topics: &BTreeSet<String>, has_dead_letters: bool) -> QueueRoutes {
     if has_dead_letters {

@@ -6,7 +6,7 @@ use super::history::KeyHistory;
 use super::letter::KeyId;
 use super::state::{KeyState, NewerRecord, UnknownReason};
 use crate::kafka::record::{RecordPosition, RecordView, original_key};
-use crate::message::Message;
+use crate::message::{Message, truncate};
 
 const MAX_EXAMPLES: usize = 3;
 /// In characters.
@@ -24,6 +24,10 @@ pub struct KeyCounts {
     pub(crate) overtaking: u64,
     /// Those that repeat another selected dead letter.
     pub(crate) copies: u64,
+    /// Those whose first position only the work topic shows.
+    pub traced: u64,
+    /// Those with a key that go to another topic than their work topic.
+    pub(crate) redirected: u64,
     /// Those whose work topic is not the target, or that have no key.
     pub(crate) unchecked_in_target: u64,
     pub(crate) examples: Vec<OutdatedExample>,
@@ -34,8 +38,19 @@ pub struct KeyCounts {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OutdatedExample {
     pub(crate) id: RecordPosition,
+    /// Quoted, or in hexadecimal.
     pub(crate) key: String,
     pub(crate) newer: NewerRecord,
+}
+
+fn describe_key(key: &[u8]) -> String {
+    match str::from_utf8(key).ok().filter(|text| !text.contains(char::is_control)) {
+        Some(text) => format!("{:?}", truncate(text, MAX_SHOWN_KEY)),
+        None => {
+            let digits = key.iter().take(MAX_SHOWN_KEY / 2).map(|byte| format!("{byte:02x}"));
+            format!("0x{}", String::from_iter(digits))
+        }
+    }
 }
 
 impl KeyCounts {
@@ -52,16 +67,19 @@ impl KeyCounts {
         self.overtaking +=
             u64::from(place.overtakes || KeyId::of(message).is_some_and(|key| self.staying.contains(&key)));
         self.copies += u64::from(place.is_copy);
-        self.unchecked_in_target +=
-            u64::from(target.is_none() || history.work_topic(record.position) != target);
+        let letter = history.find(record.position).map(|index| &history.letters.letters[index]);
+        self.traced += u64::from(letter.is_some_and(|letter| letter.is_traced));
+        let is_redirected =
+            history.work_topic(record.position).zip(target).map(|(topic, target)| topic != target);
+        self.redirected += u64::from(is_redirected == Some(true));
+        self.unchecked_in_target += u64::from(is_redirected != Some(false));
         match history.selected_state(message) {
             KeyState::Current => {}
             KeyState::Unknown(why) => *self.unknown.entry(why).or_default() += 1,
             KeyState::Outdated(newer) => {
                 self.outdated += 1;
                 if self.examples.len() < MAX_EXAMPLES {
-                    let key = String::from_utf8_lossy(original_key(&message.properties).unwrap_or_default());
-                    let key = key.chars().take(MAX_SHOWN_KEY).collect();
+                    let key = describe_key(original_key(&message.properties).unwrap_or_default());
                     self.examples.push(OutdatedExample { id: record.position, key, newer });
                 }
             }

@@ -5,11 +5,12 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
+use super::copies::CopyOrigins;
 use super::coverage::LogCoverage;
 use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace};
 use super::letters::KeyedLetters;
 use super::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};
-use crate::kafka::record::{Record, RecordPosition, RecordView, ReplayedCopy};
+use crate::kafka::record::{Record, RecordOrigin, RecordPosition, RecordView, ReplayedCopy};
 use crate::message::Message;
 
 /// A selected or delayed dead letter with a first position.
@@ -34,8 +35,10 @@ enum OwnRecord {
     Unseen,
     /// The failed record, with its timestamp.
     Found(i64),
-    /// A replayed copy. The writer has dropped the headers with the true first position.
+    /// A replayed copy that names no first position.
     Copy,
+    /// A record that has failed in another topic before, so this one is a retry topic.
+    Retry,
 }
 
 #[derive(Debug)]
@@ -47,8 +50,8 @@ pub struct KeyHistory {
     pub(super) places: Vec<LetterPlace>,
     /// By key, group and first position.
     watched: Vec<WatchedLetter>,
-    /// By key, topic and partition: the last timestamp of a record that has not failed. A replayed copy without a first
-    /// position has no partition.
+    /// By key, topic and partition: the last timestamp of a record, even if it has failed. Replayed copies count only if
+    /// they lack a first position and have not failed. They have no partition.
     last_times: BTreeMap<(KeyId, u32, Option<i32>), i64>,
     /// Why an unseen dead letter may show that a later record has failed.
     failure_gap: Option<UnknownReason>,
@@ -56,6 +59,8 @@ pub struct KeyHistory {
     target: Option<String>,
     /// The records of the work topics whose retries can still succeed, without their values.
     retrying: Vec<(String, Record)>,
+    pub(super) copies: CopyOrigins,
+    pub(super) overwritten: Vec<RecordPosition>,
     pub coverage: LogCoverage,
     /// The part of the dead-letter topic whose failures are known.
     pub dead_letters: LogCoverage,
@@ -63,12 +68,34 @@ pub struct KeyHistory {
 }
 
 impl KeyHistory {
-    pub fn new(mut letters: KeyedLetters, selector: OutdatedSelector) -> Self {
-        letters.sort();
-        let mut by_id = Vec::from_iter(0..letters.letters.len() as u32);
-        by_id.sort_unstable_by_key(|index| letters.letters[*index as usize].id);
+    pub fn new(letters: KeyedLetters, selector: OutdatedSelector) -> Self {
+        let mut history = Self {
+            letters,
+            by_id: Vec::new(),
+            places: Vec::new(),
+            watched: Vec::new(),
+            last_times: BTreeMap::new(),
+            failure_gap: None,
+            target: None,
+            retrying: Vec::new(),
+            copies: CopyOrigins::default(),
+            overwritten: Vec::new(),
+            coverage: LogCoverage::default(),
+            dead_letters: LogCoverage::default(),
+            selector,
+        };
+        history.restart();
+        history
+    }
+
+    /// Orders the letters, and forgets the records of the work topics.
+    pub(super) fn restart(&mut self) {
+        self.letters.sort();
+        let letters = &self.letters.letters;
+        self.by_id = Vec::from_iter(0..letters.len() as u32);
+        self.by_id.sort_unstable_by_key(|index| letters[*index as usize].id);
         let is_watched = |letter: &&KeyedLetter| letter.has_key && letter.role != LetterRole::Other;
-        let mut watched = Vec::from_iter(letters.letters.iter().filter(is_watched).filter_map(|letter| {
+        self.watched = Vec::from_iter(letters.iter().filter(is_watched).filter_map(|letter| {
             Some(WatchedLetter {
                 key: letter.key,
                 group: letter.group,
@@ -77,21 +104,12 @@ impl KeyHistory {
                 newer: None,
             })
         }));
-        watched.sort_unstable_by_key(WatchedLetter::sort_key);
-        watched.dedup_by_key(|letter| letter.sort_key());
-        Self {
-            letters,
-            by_id,
-            places: Vec::new(),
-            watched,
-            last_times: BTreeMap::new(),
-            failure_gap: None,
-            target: None,
-            retrying: Vec::new(),
-            coverage: LogCoverage::default(),
-            dead_letters: LogCoverage::default(),
-            selector,
-        }
+        self.watched.sort_unstable_by_key(WatchedLetter::sort_key);
+        self.watched.dedup_by_key(|letter| letter.sort_key());
+        self.last_times.clear();
+        self.retrying.clear();
+        self.target = None;
+        self.coverage = LogCoverage::default();
     }
 
     /// The topics in which the selected dead letters first were.
@@ -200,10 +218,15 @@ impl KeyHistory {
         let topic_number = self.letters.topics.number(topic);
         let place = LogPlace { topic: topic_number, partition: record.partition, offset: record.offset };
         let copy = ReplayedCopy::of(record, topic);
-        let own = if copy.is_some() { OwnRecord::Copy } else { OwnRecord::Found(record.timestamp) };
+        let is_copy = copy.is_some();
         let first = match copy {
-            None => Some((place, 0)),
-            Some(ReplayedCopy { first, replay }) => first.map(|first| (self.letters.place(&first), replay)),
+            None => {
+                self.add_time((key, topic_number, Some(record.partition)), record);
+                Some((place, 0))
+            }
+            Some(ReplayedCopy { first, replay }) => {
+                first.map(|named| (self.copies.add(place, self.letters.place(&named)), replay))
+            }
         };
         let attempts = [Some((place, 0)), first].into_iter().flatten();
         let failures = Vec::from_iter(attempts.flat_map(|attempt| self.find_failures(attempt)));
@@ -213,20 +236,25 @@ impl KeyHistory {
         }
         for group in self.find_groups(key) {
             if let Ok(index) = self.find_watched(key, group, place) {
-                self.watched[index].own = own;
+                self.watched[index].own =
+                    if is_copy { OwnRecord::Copy } else { self.to_own_record(topic, record) };
                 self.coverage.on_failed_record(record.timestamp);
             }
             if failures.iter().any(|failure| failure.concerns(group, &self.letters.groups)) {
                 continue;
             }
-            let Some((first, _)) = first else {
-                self.add_time((key, topic_number, None), record);
-                continue;
-            };
-            if first == place {
-                self.add_time((key, first.topic, Some(first.partition)), record);
+            match first {
+                Some((first, _)) => self.supersede(key, group, first, record),
+                None => self.add_time((key, topic_number, None), record),
             }
-            self.supersede(key, group, first, record);
+        }
+    }
+
+    fn to_own_record(&self, topic: &str, record: &Record) -> OwnRecord {
+        let origin = RecordOrigin::of(&record.clone().into_message(topic, ""), &self.letters.frameworks);
+        match origin.last.is_some_and(|last| !last.topic.is_empty() && last.topic != topic) {
+            true => OwnRecord::Retry,
+            false => OwnRecord::Found(record.timestamp),
         }
     }
 
@@ -298,6 +326,9 @@ impl KeyHistory {
         &self,
         WatchedLetter { key, first, own, newer, .. }: &WatchedLetter,
     ) -> Result<KeyState, UnknownReason> {
+        if self.letters.keys_in_retry_topics.contains(key) {
+            return Err(UnknownReason::RetryTopic);
+        }
         if let Some(newer) = newer {
             return self.failure_gap.map_or(Ok(KeyState::Outdated(*newer)), Err);
         }
@@ -309,13 +340,14 @@ impl KeyHistory {
                 return Err(UnknownReason::ReadLimit);
             }
             OwnRecord::Unseen => return Err(UnknownReason::Expired),
-            OwnRecord::Copy => return Err(UnknownReason::MovedKey),
+            OwnRecord::Copy => return Err(UnknownReason::NoFirstPosition),
+            OwnRecord::Retry => return Err(UnknownReason::RetryTopic),
             OwnRecord::Found(timestamp) => timestamp,
         };
         let of_key = self.last_times.range((*key, first.topic, None)..=(*key, first.topic, Some(i32::MAX)));
         let mut elsewhere = of_key.filter(|((.., partition), _)| *partition != Some(first.partition));
-        if elsewhere.any(|(_, last)| *last >= timestamp) {
-            return Err(UnknownReason::MovedKey);
+        if let Some(((.., partition), _)) = elsewhere.find(|(_, last)| **last >= timestamp) {
+            return Err(partition.map_or(UnknownReason::NoFirstPosition, |_| UnknownReason::MovedKey));
         }
         self.coverage.covers(timestamp).then_some(KeyState::Current).ok_or(UnknownReason::ReadLimit)
     }

@@ -82,6 +82,8 @@ pub(super) struct KeyedLetter {
     pub(super) has_key: bool,
     pub(super) id: RecordPosition,
     pub(super) first: Option<LogPlace>,
+    /// Whether only the work topic shows that position.
+    pub(super) is_traced: bool,
     pub(super) role: LetterRole,
     /// The consumer group in which it has failed, if that is known.
     pub(super) group: Option<u32>,

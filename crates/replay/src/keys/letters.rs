@@ -1,21 +1,26 @@
 //! The dead letters of a topic, in the order of their keys' records.
 
+use std::collections::HashSet;
+
 use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterRole, LogPlace, NameTable};
 use super::sample::KeySample;
 use crate::framework::FrameworkTable;
+use crate::kafka::names::is_retry_name;
 use crate::kafka::record::{RecordOrigin, RecordSource, RecordView, TopicPosition, consumer_group};
 use crate::message::Message;
 
 /// Takes the dead letters of one read.
 #[derive(Debug)]
 pub struct KeyedLetters {
-    frameworks: FrameworkTable,
+    pub(super) frameworks: FrameworkTable,
     /// For a writer that records no topic.
     assumed_topic: String,
     pub(super) topics: NameTable,
     pub(super) groups: NameTable,
     pub(super) letters: Vec<KeyedLetter>,
     pub(super) failures: Vec<FailedAttempt>,
+    /// The keys with a failure whose position in the work topic is lost, because it names a retry topic.
+    pub(super) keys_in_retry_topics: HashSet<KeyId>,
     pub(super) sample: KeySample,
 }
 
@@ -28,6 +33,7 @@ impl KeyedLetters {
             groups: NameTable::default(),
             letters: Vec::new(),
             failures: Vec::new(),
+            keys_in_retry_topics: HashSet::new(),
             sample: KeySample::default(),
         }
     }
@@ -49,6 +55,7 @@ impl KeyedLetters {
             has_key: own_key.is_some(),
             id,
             first,
+            is_traced: false,
             role,
             group,
             partition,
@@ -80,6 +87,11 @@ impl KeyedLetters {
     fn add_attempts(&mut self, message: &Message, origin: &RecordOrigin, is_retrying: bool) -> Option<u32> {
         let group = consumer_group(&message.properties).filter(|_| origin.replay == 0);
         let group = group.map(|name| self.groups.number(name));
+        // A work topic can have such a name too, but then its dead-letter topic is named after it.
+        let is_retry_topic = |topic: &str| is_retry_name(topic) && !message.routing_key.contains(topic);
+        if origin.first.as_ref().is_some_and(|first| is_retry_topic(&first.topic)) {
+            self.keys_in_retry_topics.extend(KeyId::of(message));
+        }
         let last = origin.last.as_ref().filter(|_| origin.last != origin.first);
         for (position, replay) in [(origin.first.as_ref(), origin.replay), (last, 0)] {
             if let Some(position) = position {

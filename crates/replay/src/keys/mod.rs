@@ -6,10 +6,12 @@
 //! 1. It takes the dead letters, and sorts those of each key by their first position ([`letters`]).
 //! 2. It takes all other failures of these keys: replayed and discarded dead letters, and the records in retry topics.
 //! 3. It takes the work topic, from the newest records back to the oldest selected dead letter ([`coverage`]). A read
-//!    that ends at a limit thus leaves only the old dead letters unknown.
+//!    that ends at a limit thus leaves only the old dead letters unknown. If the read reveals earlier positions
+//!    ([`copies`]), it is repeated.
 //!
 //! Memory follows the dead letters, and not the size of the work topic. Of very many, it keeps a [`sample`].
 
+mod copies;
 mod counts;
 mod coverage;
 mod history;

@@ -37,8 +37,12 @@ pub enum UnknownReason {
     Unreadable,
     /// The work topic does not have the failed record at its offset.
     Expired,
-    /// Its key has a later record whose place in the order is unknown.
+    /// Its key has a later record in another partition.
     MovedKey,
+    /// It or a later record of its key was replayed without its first position.
+    NoFirstPosition,
+    /// It or another dead letter of its key names only its position in a retry topic.
+    RetryTopic,
     ReadLimit,
 }
 
@@ -52,9 +56,9 @@ impl UnknownReason {
             Self::Forbidden => "without the ACL Read on the work topic and the target",
             Self::Unreadable => "because the work topic can't be read",
             Self::Expired => "no longer in the work topic",
-            Self::MovedKey => {
-                "with a key that has moved to another partition, or was replayed without its first position"
-            }
+            Self::MovedKey => "with a key that has moved to another partition",
+            Self::NoFirstPosition => "with a key that was replayed without its first position",
+            Self::RetryTopic => "that name only a retry topic, and not their position in the work topic",
             Self::ReadLimit => "beyond the limit of the read",
         }
     }

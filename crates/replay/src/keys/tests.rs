@@ -106,6 +106,10 @@ impl Topics {
                 read += chunk.clone().count();
                 history.coverage.on_read(&range, chunk.map(|one| one.timestamp).max());
             }
+            if history.coverage.older_ranges().is_empty() && history.trace_copies() {
+                history.open_work_topic(TOPIC, &ranges);
+                history.end_failures(None);
+            }
         }
         history.end_read();
         (history, read)
@@ -201,6 +205,41 @@ fn replayed_copy_counts_at_its_first_position_and_only_if_it_has_not_failed() {
     assert_eq!(topics.successors(), [Some(2)]);
 }
 
+/// The second replay of each record names its first copy as the origin.
+#[test]
+fn copies_lead_to_the_first_position_if_the_writer_drops_their_headers() {
+    let [older, own] = [0, 1].map(|offset| record("a", offset));
+    let [failed_older, failed_own, failed_again] = [2, 3, 5].map(|offset| record("a", offset));
+    let mut topics = Topics {
+        selected: vec![failed(&failed_again, 4)],
+        settled: vec![failed(&older, 0), failed(&own, 1), failed(&failed_older, 2), failed(&failed_own, 3)],
+        work: vec![
+            older.clone(),
+            own.clone(),
+            copy_of(&older, 1, 2),
+            copy_of(&own, 1, 3),
+            copy_of(&failed_older, 1, 4),
+            copy_of(&failed_own, 1, 5),
+        ],
+        ..Topics::default()
+    };
+    assert_eq!((topics.successors(), topics.counts().traced), (vec![None], 1));
+
+    topics.work.push(record("a", 6));
+    assert_eq!(topics.successors(), [Some(6)]);
+}
+
+#[rstest]
+#[case("tenant\"7", r#""tenant\"7""#)]
+#[case("\0\0\0*", "0x0000002a")]
+fn example_shows_a_binary_key_in_hexadecimal(#[case] key: &str, #[case] shown: &str) {
+    let work = vec![record(key, 0), record(key, 1)];
+
+    let counts = Topics { selected: vec![failed(&work[0], 0)], work, ..Topics::default() }.counts();
+
+    assert_eq!(counts.examples[0].key, shown);
+}
+
 #[test]
 fn record_with_the_headers_of_another_topics_replay_is_an_ordinary_record() {
     let inherited: [(&str, &[u8]); 3] = [
@@ -222,10 +261,11 @@ fn record_with_the_headers_of_another_topics_replay_is_an_ordinary_record() {
 #[case::recreated(vec![record("b", 5)], UnknownReason::Expired)]
 #[case::beyond_the_end(vec![record("a", 0)], UnknownReason::Expired)]
 #[case::moved(vec![record("a", 5), Record { partition: 1, timestamp: 6, ..record("a", 0) }], UnknownReason::MovedKey)]
-#[case::dropped_headers(vec![copy_of(&record("a", 1), 1, 5)], UnknownReason::MovedKey)]
+#[case::dropped_headers(vec![copy_of(&record("a", 1), 1, 5)], UnknownReason::Expired)]
+#[case::copy_of_itself(vec![copy_of(&record("a", 5), 1, 5)], UnknownReason::NoFirstPosition)]
 #[case::released_replay(
     vec![record("a", 5), with_headers(record("a", 6), [("x-redrive-work-queue", b"orders"), ("x-redrive-replay-count", b"1")])],
-    UnknownReason::MovedKey
+    UnknownReason::NoFirstPosition
 )]
 fn record_is_unknown_unless_the_topic_rules_out_a_successor(
     #[case] work: Vec<Record>,
@@ -249,6 +289,16 @@ fn earlier_record_of_the_key_in_another_partition_does_not_matter() {
         Topics { selected: vec![failed(&work[0], 0)], work, ..Topics::default() }.successors(),
         [None]
     );
+}
+
+#[test]
+fn later_record_of_the_key_in_another_partition_matters_even_if_it_has_failed() {
+    let work = vec![record("a", 5), Record { partition: 1, timestamp: 6, ..record("a", 0) }];
+    let selected = vec![failed(&work[0], 0), failed(&work[1], 1)];
+
+    let states = Topics { selected, work, ..Topics::default() }.states();
+
+    assert_eq!(states, [KeyState::Unknown(UnknownReason::MovedKey), KeyState::Current]);
 }
 
 #[test]

@@ -21,7 +21,8 @@ pub struct KeyFindings<'a> {
 
 impl KeyFindings<'_> {
     pub fn list(&self) -> Vec<PreflightFinding> {
-        let for_consumers = [self.check_unknown(), self.check_overtaking(), self.check_copies()];
+        let for_consumers =
+            [self.check_unknown(), self.check_redirected(), self.check_overtaking(), self.check_copies()];
         let for_consumers = for_consumers.into_iter().filter(|_| self.is_replay);
         [self.check_outdated()].into_iter().chain(for_consumers).flatten().collect()
     }
@@ -58,7 +59,7 @@ impl KeyFindings<'_> {
     fn describe_example(&self, OutdatedExample { id, key, newer }: &OutdatedExample) -> String {
         match self.names {
             SettingNames::Fields => format!("{id} precedes {newer}"),
-            SettingNames::Flags | SettingNames::Form(_) => format!("{id} (key {key:?}) precedes {newer}"),
+            SettingNames::Flags | SettingNames::Form(_) => format!("{id} (key {key}) precedes {newer}"),
         }
     }
 
@@ -70,6 +71,16 @@ impl KeyFindings<'_> {
             describe_reasons(&self.counts.unknown)
         );
         Some(PreflightFinding::info(FindingCode::OutdatedUnknown, message))
+    }
+
+    fn check_redirected(&self) -> Option<PreflightFinding> {
+        let count = Some(self.counts.redirected)
+            .filter(|count| *count > 0 && self.selector == OutdatedSelector::Exclude)?;
+        let message = format!(
+            "{} go to another topic than their work topic, so they can still overwrite a record that arrives while they wait there",
+            self.describe_share(count)
+        );
+        Some(PreflightFinding::warning(FindingCode::OutdatedInTarget, message))
     }
 
     fn check_overtaking(&self) -> Option<PreflightFinding> {

@@ -292,6 +292,36 @@ async fn record_that_becomes_outdated_during_the_run_stays(
 }
 
 #[tokio::test(start_paused = true)]
+async fn result_counts_the_records_that_became_outdated_after_the_last_check() {
+    let shop = Shop::after_outage(Duration::from_millis(1)).await;
+    shop.set_fault(|_, _| false);
+    let spec = json!({
+        "select": {"outdated": "Exclude"},
+        "pace": {"messagesPerSecond": 50},
+        "guard": {"waitForReturns": "0s"},
+    });
+    let replay = shop.plan(Mode::Plain, spec).await;
+
+    let outcome = replay
+        .finish_while(async {
+            for key in 0..KEYS {
+                while shop.applied().get(&key).is_none_or(|versions| versions.len() < 2) {
+                    sleep(Duration::from_millis(10)).await;
+                }
+                shop.produce(key, 9);
+            }
+        })
+        .await;
+    shop.drain().await;
+
+    let after_newest = |versions: &Vec<u32>| versions.iter().rev().take_while(|one| **one != 9).count();
+    let late: usize = shop.applied().values().map(after_newest).sum();
+    assert!(late > 0, "{:?}", shop.applied());
+    assert_eq!(replay.progress().replayed_outdated, Some(late as i64), "{:?}", shop.applied());
+    assert!(outcome.message.contains(&format!("{late} became outdated")), "{}", outcome.message);
+}
+
+#[tokio::test(start_paused = true)]
 async fn recovery_counts_the_outdated_records_that_it_moves() {
     let shop = Shop::after_outage(Duration::from_millis(1)).await;
     shop.set_fault(|_, _| false);

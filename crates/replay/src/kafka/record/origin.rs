@@ -11,6 +11,7 @@ use super::{Record, RecordPosition, RecordView};
 use crate::framework::{
     self, FrameworkColumn, FrameworkFormat, FrameworkTable, HeaderPlacement, newest_value, record_rows,
 };
+use crate::kafka::names::retry_delay;
 use crate::message::header_types::read_integer;
 use crate::message::kafka_view::OrderedValue;
 use crate::message::replay_header as header;
@@ -70,18 +71,17 @@ impl RecordOrigin {
         // Released versions have recorded only the work topic.
         let replay = message.properties.header(header::COUNT).and_then(read_integer).unwrap_or_default();
         let was_replayed = text(REPLAYED_TO).or(text(header::WORK_QUEUE)).is_some_and(|target| {
-            let work_topic = carried.as_ref().map(|first| &first.topic);
-            replay > 0 && topic.as_ref().is_none_or(|topic| topic == target || work_topic == Some(topic))
+            let mut earlier = carried.iter().map(|first| first.topic.as_str()).chain([target]);
+            replay > 0 && topic.as_ref().is_none_or(|topic| earlier.any(|earlier| leads_to(earlier, topic)))
         });
         if was_replayed {
             let arrival = text(ORIGIN_ARRIVAL).and_then(RecordPosition::from_id);
             return Self { first: carried, last, arrival, arrival_millis, replay };
         }
-        let earlier =
-            record_rows(properties).find_map(|row| read_first_failure(properties, row, topic.as_ref()?));
+        let earlier = topic.as_ref().and_then(|topic| read_first_position(properties, frameworks, topic));
         let is_restored = properties.header(ARRIVAL_TIMESTAMP).is_some();
         Self {
-            first: earlier.map(in_topic).or_else(|| last.clone()),
+            first: earlier.or_else(|| last.clone()),
             last,
             arrival: RecordView::of(properties).filter(|_| !is_restored).map(|record| record.position),
             arrival_millis,
@@ -125,26 +125,55 @@ fn read_last_position(message: &Message, frameworks: &FrameworkTable) -> Option<
     custom().or_else(|| record_rows(properties).filter(|_| !names_other_topic).find_map(of_row))
 }
 
-/// An application that repeats a dead letter itself leaves the origin of each failure in the headers.
-fn read_first_failure(properties: &Properties, row: &FrameworkFormat, topic: &str) -> Option<RecordPosition> {
-    let columns = row.record.filter(|columns| columns.placement == HeaderPlacement::Appended)?;
+/// Whether a record of the `earlier` topic can fail in `topic`.
+fn leads_to(earlier: &str, topic: &str) -> bool {
+    earlier == topic || retry_delay(earlier, topic).is_some()
+}
+
+/// An application that repeats a dead letter itself, or sends it through a retry topic, can leave the origin of each
+/// failure in the headers. `topic` is that of the last failure.
+fn read_first_position(
+    properties: &Properties,
+    frameworks: &FrameworkTable,
+    topic: &str,
+) -> Option<TopicPosition> {
+    let custom = || {
+        let [work_queue, partition, offset] =
+            [FrameworkColumn::WorkQueue, FrameworkColumn::Partition, FrameworkColumn::Offset]
+                .map(|column| frameworks.custom_header(column));
+        read_first_failure(properties, |name| Some(name) == work_queue, [partition?, offset?], topic)
+    };
+    let of_row = |row: &FrameworkFormat| {
+        let columns = row.record.filter(|columns| columns.placement == HeaderPlacement::Appended)?;
+        let names_topic = |name: &str| row.work_queue.iter().any(|location| location.is_in_header(name));
+        read_first_failure(properties, names_topic, [columns.partition?, columns.offset?], topic)
+    };
+    custom().or_else(|| record_rows(properties).find_map(of_row))
+}
+
+fn read_first_failure(
+    properties: &Properties,
+    names_topic: impl Fn(&str) -> bool,
+    [partition, offset]: [&str; 2],
+    last_topic: &str,
+) -> Option<TopicPosition> {
     let earlier = RecordView::of(properties)?.order.filter_map(|header| match header.value {
         OrderedValue::Earlier(value) => Some((header.name, value?)),
         OrderedValue::Shown => None,
     });
-    let is_topic = |name: &str| row.work_queue.iter().any(|location| location.is_in_header(name));
-    let failure = earlier
-        .clone()
-        .filter(|(name, _)| is_topic(name))
-        .position(|(_, value)| value == topic.as_bytes())?;
+    let topics = earlier.clone().filter(|(name, _)| names_topic(name));
+    let (failure, topic) = topics.enumerate().find_map(|(failure, (_, value))| {
+        Some((failure, str::from_utf8(value).ok().filter(|topic| leads_to(topic, last_topic))?))
+    })?;
     let value_of = |wanted: &str| {
         let (_, value) = earlier.clone().filter(|(name, _)| *name == wanted).nth(failure)?;
         Some(HeaderValue::Text(value.to_vec()))
     };
-    Some(RecordPosition {
-        partition: read_partition(&value_of(columns.partition?)?)?,
-        offset: read_offset(&value_of(columns.offset?)?)?,
-    })
+    let position = RecordPosition {
+        partition: read_partition(&value_of(partition)?)?,
+        offset: read_offset(&value_of(offset)?)?,
+    };
+    Some(TopicPosition { topic: topic.to_owned(), position })
 }
 
 /// A record that a replay has written to the topic in which it was read.

@@ -57,11 +57,16 @@ work_through_kafka_incident() {
     narrate "Somebody replays the largest cause while the database is still down. The replay guard stops that."
     show_command 4 "${replay[@]}" --canary-after 3s --canary-tries 1
 
-    narrate "The database is back."
+    narrate "The database is back. Five customers have corrected their payments, and those were charged."
     rm database-is-down
-    show_command 0 "${replay[@]}" --rate 200
+    wait_until 60 "the five corrected payments" are_charged_once 5
+    show_command 0 "${replay[@]}" --dry-run
 
-    narrate "Kafka still has the dead letters, but the ledger lists them as replayed: the same command is refused."
+    narrate "A replay of the five outdated records would charge them twice. They are left out, and then discarded."
+    show_command 0 "${replay[@]}" --rate 200 --outdated exclude
+    show_command 0 "${replay[@]}" --outdated only --to discard
+
+    narrate "Kafka still has the dead letters, but the ledger lists them: another replay is refused."
     show_command 6 "${replay[@]}" --rate 200
     wait_until 60 "exactly one charge for each of 810 payments" are_charged_once 810
     narrate "The application has charged each of these 810 payments exactly once."

@@ -1,7 +1,8 @@
 """kafka_incident.py ADDRESS TOPIC DIRECTORY: the billing application of the demo on Kafka.
 
 Creates TOPIC and TOPIC-dlt anew, publishes 1,000 payments, and prints "ready" when it has tried each of them. Files in
-DIRECTORY switch its faults, and it appends each success to the file `charged`. Deletes its topics when it ends.
+DIRECTORY switch its faults, and it appends each success to the file `charged`. When the database is back, five payments
+are sent again with another total. Deletes its topics when it ends.
 """
 
 import json
@@ -10,12 +11,14 @@ import sys
 import threading
 import time
 import traceback
+from collections.abc import Iterable
 from pathlib import Path
 
 from confluent_kafka import Consumer, Message, Producer  # type: ignore[import-not-found]
 from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore[import-not-found]
 
 PAYMENTS = 1_000
+CORRECTED_PAYMENTS = range(50, PAYMENTS, 200)
 PARTITIONS = 3
 GROUP = "shop.billing"
 TENANTS = ["acme", "globex", "initech"]
@@ -83,8 +86,8 @@ class Application:
         while self.dead_letter_topic not in self.admin.list_topics().topics:
             time.sleep(0.1)
 
-    def publish(self) -> None:
-        for payment in map(new_payment, range(PAYMENTS)):
+    def publish(self, payments: Iterable[dict[str, object]]) -> None:
+        for payment in payments:
             key = f"payment-{payment['id']}"
             self.producer.produce(self.topic, json.dumps(payment), key, headers={"tenant": payment["tenant"]})
         self.producer.flush()
@@ -101,7 +104,11 @@ class Application:
         consumer = Consumer(self.settings | group)
         consumer.subscribe([self.topic])
         handled = 0
+        corrections = [new_payment(number) | {"total": 49.9} for number in CORRECTED_PAYMENTS]
         while not stopped.is_set():
+            if corrections and not (self.directory / "database-is-down").exists():
+                self.publish(corrections)
+                corrections = []
             records = [record for record in consumer.consume(200, 0.1) if not record.error()]
             if not records:
                 continue
@@ -121,7 +128,7 @@ def main() -> None:
     application = Application(*sys.argv[1:])
     application.delete_topics()
     application.create_topics()
-    application.publish()
+    application.publish(map(new_payment, range(PAYMENTS)))
     application.consume(stopped)
     application.delete_topics()
 

@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 use super::error::ActionError;
 use super::readable_queue::ReadableQueue;
 use crate::brokers::interface::{Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay_worker::keys::HistoryRead;
+use crate::replay_worker::keys::{HistoryRead, scan_in_key_order};
 use crate::resources::{MAX_SELECTED_FINGERPRINTS, Selection};
 
 /// The maximum number of omitted headers that a summary names.
@@ -140,7 +140,9 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         scan_limit: u64,
         stop: &CancellationToken,
     ) -> Result<Option<SharedHistory>, ScanError> {
-        if self.outdated == OutdatedSelector::Include {
+        // A search with a limit selects the records of a replay, which must be the earliest of their keys.
+        let needs_order = self.search.is_some() && self.limit < u64::MAX && open.record_logs().is_some();
+        if self.outdated == OutdatedSelector::Include && !needs_order {
             return Ok(None);
         }
         let ReadableQueue { frameworks, queues, allows_bodies, .. } = &self.queue;
@@ -169,8 +171,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         let read = with_settled.as_ref().unwrap_or(&open);
         let export = async {
             let history = self.read_history(&**read, scan_limit, stop).await?;
-            self.selection = self.selection.with_history(history);
-            read.scan(scan_limit, stop, self).await
+            self.selection = self.selection.with_history(history.clone());
+            scan_in_key_order(&**read, history.as_ref(), scan_limit, stop, self).await
         };
         let export = Box::pin(export).await;
         open.close().await;

@@ -128,6 +128,18 @@ async fn record_that_has_failed_a_test_keeps_its_place_before_its_successors() {
 }
 
 #[tokio::test]
+async fn search_with_a_limit_takes_the_earliest_record_of_a_key() {
+    let orders = Orders::create(&[]).await;
+    orders.handle(&["k=a!", "k=b!"]).await;
+    orders.replay(&["--limit=1"]).succeeds();
+    orders.fail_from(2, |_| true).await;
+
+    orders.replay(&["--search=key=k", "--limit=1"]).succeeds();
+
+    assert_eq!(orders.copies().await, ["k=a!", "k=a!"]);
+}
+
+#[tokio::test]
 async fn records_of_a_writer_without_offsets_keep_the_order_of_their_first_arrival() {
     let orders = Orders::create(&[]).await;
     let fail = async |records: Vec<TestRecord>| {

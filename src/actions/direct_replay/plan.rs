@@ -177,7 +177,9 @@ impl PartPlanner {
             return Err(error);
         }
         pipelines::refuse_external_queue(&self.surroundings, dlq, &assignment)?;
-        if let Some(why) = assignment.describe_split(self.names) {
+        if let Some(why) =
+            assignment.describe_split(self.names).or_else(|| self.describe_split_key(&assignment))
+        {
             return Err(DirectReplayError::Unprepared(why));
         }
         assignment.plan_unseen_messages();
@@ -219,6 +221,20 @@ impl PartPlanner {
             broker,
             draft: assignment.draft.map(ArchiveDraft::finish),
         })
+    }
+
+    /// The parts of a replay move independently, and consumers read their topics in no common order.
+    fn describe_split_key(&self, assignment: &TargetAssignment) -> Option<String> {
+        assignment.targets.values().filter(|messages| messages.within_limit > 0).nth(1)?;
+        let history = self.history.as_ref()?.read();
+        let (work_topic, other) = history.find_split_key()?;
+        let target = match self.names {
+            SettingNames::Flags => format!("--to topic:{work_topic}"),
+            SettingNames::Fields | SettingNames::Form(_) => format!("the target {work_topic:?}"),
+        };
+        Some(format!(
+            "records with the same key would return to different topics, such as {other:?}, and would lose their order: replay them to one topic, as with {target}"
+        ))
     }
 
     /// A deleted work queue must not refuse the messages of the others.

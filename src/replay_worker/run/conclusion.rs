@@ -9,6 +9,7 @@ use crate::replay_worker::report::causes::to_cause_results;
 use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts, with_unreviewed_warning};
 use crate::replay_worker::report::verdict::{Verdict, ended_before_count, with_exits};
 use crate::resources::ProgressOutcome;
+use crate::resources::conditions::ReplayReason;
 
 const MAX_LISTED_RECORDS: usize = 20;
 
@@ -105,11 +106,18 @@ impl Worker {
         let positions = BTreeSet::from_iter(newer);
         let listed =
             Vec::from_iter(positions.iter().take(MAX_LISTED_RECORDS).map(ToString::to_string)).join(", ");
-        let others = if positions.len() > MAX_LISTED_RECORDS { " and others" } else { "" };
+        for position in positions.iter().skip(MAX_LISTED_RECORDS) {
+            tracing::warn!(%position, "a replayed record can have overwritten this record of the work topic");
+        }
+        let others = if positions.len() > MAX_LISTED_RECORDS { ", and those in the log" } else { "" };
         let text = format!(
             "{count} became outdated just before they moved, and can have overwritten newer data: check the keys of the work topic's records {listed}{others}"
         );
-        with(ended, &text)
+        // Recovery reports them in an event, and has nothing to repeat.
+        let has_failed =
+            ended.result == ReplayReason::Completed && self.task.plan.run.criteria.recovery.is_none();
+        let result = if has_failed { ReplayReason::CompletedWithFailures } else { ended.result };
+        with(ProgressOutcome { result, ..ended }, &text)
     }
 
     /// Adds the originals that the counts of returns have found, as possible duplicates.

@@ -54,7 +54,7 @@ impl StayReason {
                     words.messages
                 )
             }
-            Self::Outdated => "the check for outdated records has another result than in the plan".to_owned(),
+            Self::Outdated => "a newer record of their key has arrived or failed since the plan".to_owned(),
             Self::NotReached => "not reached before the end".to_owned(),
             Self::Unchecked => format!("not verified, as the {} could not be read to its end", words.queue),
         }

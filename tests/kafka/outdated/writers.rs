@@ -87,3 +87,29 @@ async fn record_keeps_its_place_although_its_writer_drops_the_headers_of_each_re
 
     assert_eq!(orders.copies().await, ["k=a!", "k=a!", "k=a!", "k=b!", "k=c!"]);
 }
+
+#[tokio::test]
+async fn dropped_headers_do_not_hide_the_position_of_a_record_that_was_replayed_to_a_retry_topic() {
+    let orders = Orders::create(&[]).await;
+    let retry = format!("{}-retry", orders.topic);
+    orders.kafka.create_topic(&retry, 1, &[]).await;
+    orders.handle(&["k=a!", "k=b"]).await;
+    orders.replay(&[&format!("--to=topic:{retry}")]).succeeds();
+    let copy = without_headers(orders.kafka.records(&retry).await.remove(0));
+    let letter = copy.failed_in_spring(&retry, &orders.billing, "java.io.IOException", "no answer");
+    orders.kafka.produce(&orders.dlt, &[letter]).await;
+
+    orders.plan(&[]).has("1 of 1 has a newer record");
+}
+
+#[tokio::test]
+async fn replay_is_refused_if_the_records_of_a_key_would_return_to_different_topics() {
+    let (orders, _) = Orders::with_retry_topic("retry", |record| record).await;
+    orders.handle(&["twice=c!"]).await;
+    let to = format!("--to topic:{}", orders.topic);
+
+    orders.replay(&[]).fails().has("would lose their order").has(&to);
+    orders.replay(&[&to.replace(' ', "="), "--search=key=twice"]).succeeds();
+
+    assert_eq!(orders.copies().await, ["twice=a!", "twice=b!", "twice=c!"]);
+}

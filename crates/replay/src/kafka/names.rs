@@ -66,9 +66,22 @@ pub(crate) fn retry_delay(work_topic: &str, topic: &str) -> Option<Duration> {
     if rest.is_empty() {
         return Some(Duration::ZERO);
     }
-    let numbers = rest.strip_prefix(SEPARATORS)?.split(SEPARATORS).map(|number| number.parse().ok());
-    let numbers: Vec<u32> = numbers.collect::<Option<_>>()?;
-    Some(Duration::from_millis(u64::from(*numbers.first()?)))
+    let delays: Vec<Duration> =
+        rest.strip_prefix(SEPARATORS)?.split(SEPARATORS).map(parse_delay).collect::<Option<_>>()?;
+    delays.first().copied()
+}
+
+/// A number of milliseconds, or a number with its unit, as in `5s`.
+fn parse_delay(text: &str) -> Option<Duration> {
+    let units = [("", 1), ("ms", 1), ("s", 1_000), ("m", 60_000), ("min", 60_000), ("h", 3_600_000)];
+    units.into_iter().find_map(|(unit, millis)| {
+        Some(Duration::from_millis(millis) * text.strip_suffix(unit)?.parse().ok()?)
+    })
+}
+
+/// Whether a record of the `earlier` topic can fail in `topic`.
+pub(crate) fn leads_to(earlier: &str, topic: &str) -> bool {
+    earlier == topic || retry_delay(earlier, topic).is_some()
 }
 
 pub(crate) fn is_retry_name(topic: &str) -> bool {

@@ -24,7 +24,7 @@ impl CopyOrigins {
         first
     }
 
-    fn trace(&self, mut place: LogPlace) -> LogPlace {
+    pub(super) fn trace(&self, mut place: LogPlace) -> LogPlace {
         while let Some(earlier) = self.0.get(&place) {
             place = *earlier;
         }

@@ -326,7 +326,8 @@ impl KeyHistory {
         &self,
         WatchedLetter { key, first, own, newer, .. }: &WatchedLetter,
     ) -> Result<KeyState, UnknownReason> {
-        if self.letters.keys_in_retry_topics.contains(key) {
+        let mut in_retry_topics = self.letters.in_retry_topics.get(key).into_iter().flatten();
+        if in_retry_topics.any(|place| self.copies.trace(*place) == *place) {
             return Err(UnknownReason::RetryTopic);
         }
         if let Some(newer) = newer {

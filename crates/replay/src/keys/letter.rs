@@ -84,6 +84,8 @@ pub(super) struct KeyedLetter {
     pub(super) first: Option<LogPlace>,
     /// Whether only the work topic shows that position.
     pub(super) is_traced: bool,
+    /// The topic in which it has failed last, and to which it returns by default.
+    pub(super) last_topic: Option<u32>,
     pub(super) role: LetterRole,
     /// The consumer group in which it has failed, if that is known.
     pub(super) group: Option<u32>,

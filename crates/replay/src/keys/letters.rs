@@ -1,6 +1,6 @@
 //! The dead letters of a topic, in the order of their keys' records.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterRole, LogPlace, NameTable};
 use super::sample::KeySample;
@@ -19,8 +19,8 @@ pub struct KeyedLetters {
     pub(super) groups: NameTable,
     pub(super) letters: Vec<KeyedLetter>,
     pub(super) failures: Vec<FailedAttempt>,
-    /// The keys with a failure whose position in the work topic is lost, because it names a retry topic.
-    pub(super) keys_in_retry_topics: HashSet<KeyId>,
+    /// By key: the first positions that are in a retry topic.
+    pub(super) in_retry_topics: HashMap<KeyId, Vec<LogPlace>>,
     pub(super) sample: KeySample,
 }
 
@@ -33,7 +33,7 @@ impl KeyedLetters {
             groups: NameTable::default(),
             letters: Vec::new(),
             failures: Vec::new(),
-            keys_in_retry_topics: HashSet::new(),
+            in_retry_topics: HashMap::new(),
             sample: KeySample::default(),
         }
     }
@@ -56,6 +56,7 @@ impl KeyedLetters {
             id,
             first,
             is_traced: false,
+            last_topic: origin.last.as_ref().map(|last| self.place(last).topic),
             role,
             group,
             partition,
@@ -89,8 +90,12 @@ impl KeyedLetters {
         let group = group.map(|name| self.groups.number(name));
         // A work topic can have such a name too, but then its dead-letter topic is named after it.
         let is_retry_topic = |topic: &str| is_retry_name(topic) && !message.routing_key.contains(topic);
-        if origin.first.as_ref().is_some_and(|first| is_retry_topic(&first.topic)) {
-            self.keys_in_retry_topics.extend(KeyId::of(message));
+        if let Some(first) = origin.first.as_ref().filter(|first| is_retry_topic(&first.topic))
+            && let Some(key) = KeyId::of(message)
+        {
+            let place = self.place(first);
+            let places = self.in_retry_topics.entry(key).or_default();
+            places.extend((!places.contains(&place)).then_some(place));
         }
         let last = origin.last.as_ref().filter(|_| origin.last != origin.first);
         for (position, replay) in [(origin.first.as_ref(), origin.replay), (last, 0)] {

@@ -6,6 +6,7 @@ use super::history::KeyHistory;
 use super::letter::{KeyId, KeyedLetter, LetterPlace, LetterRole};
 use super::passes::PassOrder;
 use super::state::KeyState;
+use crate::kafka::names::leads_to;
 use crate::kafka::record::{RecordPosition, RecordView};
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
@@ -93,6 +94,26 @@ impl KeyHistory {
             is_in_topic_order: is_in_topic_order(&letters),
         };
         self.taken_by_key(if with_singles { 1 } else { 2 }).into_iter().map(to_sequence).collect()
+    }
+
+    /// A work topic and another topic, if the selected records of a key have failed in both. They have no order if each
+    /// returns to its own.
+    pub fn find_split_key(&self) -> Option<(&str, &str)> {
+        let placed = self.letters.letters.iter().zip(&self.places);
+        let taken = placed.filter(|(letter, place)| letter.has_key && place.is_taken);
+        let name = |topic| self.letters.topics.name(topic);
+        let topics = taken.filter_map(|(letter, _)| {
+            Some((letter.key, name(letter.first?.topic), name(letter.last_topic?)))
+        });
+        topics.clone().zip(topics.skip(1)).find_map(
+            |((key, first, last), (next_key, next_first, next_last))| {
+                let work_topic = [(first, next_first), (next_first, first)]
+                    .into_iter()
+                    .find_map(|(earlier, later)| leads_to(earlier, later).then_some(earlier))?;
+                (key == next_key && last != next_last)
+                    .then_some((work_topic, if last == work_topic { next_last } else { last }))
+            },
+        )
     }
 
     /// For a read that takes the selected records of each key in their order.

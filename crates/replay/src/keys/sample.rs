@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 use super::letter::{KeyId, KeyedLetter, LetterRole};
 
 /// Each takes about 250 bytes.
-const MAX_LETTERS: usize = 200_000;
+const MAX_LETTERS: usize = 50_000;
 
 #[derive(Debug)]
 pub(super) struct KeySample {

@@ -25,7 +25,7 @@ pub struct NewerRecord {
 impl fmt::Display for NewerRecord {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = if self.is_tombstone { "tombstone" } else { "record" };
-        write!(formatter, "the {kind} at offset {}", self.position.offset)
+        write!(formatter, "the {kind} at offset {} of the work topic", self.position.offset)
     }
 }
 

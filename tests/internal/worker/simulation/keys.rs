@@ -318,6 +318,7 @@ async fn result_counts_the_records_that_became_outdated_after_the_last_check() {
     let late: usize = shop.applied().values().map(after_newest).sum();
     assert!(late > 0, "{:?}", shop.applied());
     assert_eq!(replay.progress().replayed_outdated, Some(late as i64), "{:?}", shop.applied());
+    assert_eq!(outcome.result, ReplayReason::CompletedWithFailures);
     assert!(outcome.message.contains(&format!("{late} became outdated")), "{}", outcome.message);
 }
 

@@ -11,7 +11,7 @@ use super::{Record, RecordPosition, RecordView};
 use crate::framework::{
     self, FrameworkColumn, FrameworkFormat, FrameworkTable, HeaderPlacement, newest_value, record_rows,
 };
-use crate::kafka::names::retry_delay;
+use crate::kafka::names::leads_to;
 use crate::message::header_types::read_integer;
 use crate::message::kafka_view::OrderedValue;
 use crate::message::replay_header as header;
@@ -123,11 +123,6 @@ fn read_last_position(message: &Message, frameworks: &FrameworkTable) -> Option<
             RecordSource::of(properties).topic.is_some_and(|of_framework| of_framework != topic)
         });
     custom().or_else(|| record_rows(properties).filter(|_| !names_other_topic).find_map(of_row))
-}
-
-/// Whether a record of the `earlier` topic can fail in `topic`.
-fn leads_to(earlier: &str, topic: &str) -> bool {
-    earlier == topic || retry_delay(earlier, topic).is_some()
 }
 
 /// An application that repeats a dead letter itself, or sends it through a retry topic, can leave the origin of each

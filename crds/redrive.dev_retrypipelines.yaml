@@ -527,6 +527,9 @@ spec:
                     maxLength: 253
                     type: string
                 type: object
+              recentErrors:
+                description: Keeps the last 200 errors that consumers report in the queue "{queue}.redrive.errors", so that the cause is known while messages are still retrying. Print the consumers' code again with redrive client. Default false. Only on RabbitMQ.
+                type: boolean
               recovery:
                 description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS or NATS. Default: off.'
                 properties:
@@ -1352,6 +1355,8 @@ spec:
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)))'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)))'
+            - message: 'recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes'
+              rule: '!has(self.recentErrors) || !self.recentErrors || ((!has(self.retry) || !has(self.retry.mode)) || self.retry.mode in [''Broker'', ''Application'']) && ((!has(self.deadLetter) || !has(self.deadLetter.ownership)) || self.deadLetter.ownership != ''External'')'
             - message: 'the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
               rule: (!has(self.replayPolicy) || !has(self.replayPolicy.preset)) || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || (!has(self.deadLetter) || !has(self.deadLetter.parkingLot)) || self.deadLetter.parkingLot
             - message: 'on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue'
@@ -1444,6 +1449,8 @@ spec:
               rule: '!has(self.broker.kafka) || !(has(self.driftPolicy))'
             - message: 'mergePolicy does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.mergePolicy))'
+            - message: 'recentErrors does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.recentErrors))'
             - message: 'recovery.circuitBreaker does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.circuitBreaker))'
             - message: 'recovery.includeUnknownAge does not apply to Kafka: leave it out'
@@ -1546,6 +1553,8 @@ spec:
               rule: '!has(self.broker.sqs) || !(has(self.driftPolicy))'
             - message: 'mergePolicy does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.mergePolicy))'
+            - message: 'recentErrors does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.recentErrors))'
             - message: 'replayPolicy.originalsRetention does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to SQS: leave it out'
@@ -1630,6 +1639,8 @@ spec:
               rule: '!has(self.broker.nats) || !(has(self.driftPolicy))'
             - message: 'mergePolicy does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.mergePolicy))'
+            - message: 'recentErrors does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.recentErrors))'
             - message: 'replayPolicy.keepOriginals does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.keepOriginals))'
             - message: 'replayPolicy.originalsQueue does not apply to NATS: leave it out'
@@ -2351,6 +2362,40 @@ spec:
                 maxItems: 128
                 type: array
                 x-kubernetes-list-type: atomic
+              recentErrors:
+                description: 'With spec.recentErrors: the causes of the messages that are retrying.'
+                properties:
+                  causes:
+                    description: The five most frequent causes, the oldest first.
+                    items:
+                      description: A cause of retrying messages.
+                      properties:
+                        id:
+                          description: The id that its dead letters will have.
+                          maxLength: 10
+                          type: string
+                        since:
+                          description: The time of its earliest error that the operator has seen.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        summary:
+                          description: The error type.
+                          maxLength: 128
+                          type: string
+                      required:
+                      - id
+                      - since
+                      - summary
+                      type: object
+                    maxItems: 5
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  notRead:
+                    description: Why the queue can't be declared or read.
+                    maxLength: 1024
+                    type: string
+                type: object
               recovery:
                 description: The state of automatic recovery. Absent without spec.recovery.
                 properties:

@@ -34,6 +34,7 @@ pub(crate) mod replay_result;
 pub(crate) mod restore;
 pub(crate) mod result_view;
 pub(crate) mod retries;
+pub(crate) mod retry_report;
 pub(crate) mod rights;
 pub(crate) mod story;
 

@@ -10,6 +10,7 @@ mod connections;
 mod monitor;
 mod other_queues;
 mod pipelines;
+mod recent_errors;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -18,7 +19,7 @@ mod watched_broker;
 use kube::ResourceExt;
 
 pub(crate) use self::cache::pause_after;
-pub(crate) use self::causes::{CauseReader, MAX_CAUSES, urgency};
+pub(crate) use self::causes::{CauseReader, MAX_CAUSES, PARALLEL_READS, urgency};
 pub(crate) use self::connections::{BrokerConnector, LiveAccess, UserConnector};
 pub(crate) use self::monitor::{ClusterQuery, OverviewMonitor};
 pub(crate) use self::rows::{

@@ -1,8 +1,9 @@
-//! The messages that have failed, and wait for another attempt. Pure, except for `application`.
+//! The messages that have failed, and wait for another attempt. Pure, except for `application` and `waiting`.
 
 mod application;
 #[cfg(test)]
 mod tests;
+mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +11,7 @@ use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::message::broker::BrokerKind;
 
 pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues, count_consumer_retries};
+pub(crate) use self::waiting::{WaitingRead, read_waiting};
 use crate::resources::{QueueRole, RetryMode, RetryPipeline};
 
 /// Why the number of retrying messages is unknown.
@@ -105,17 +107,17 @@ pub(crate) fn shows_all_failures(room: FillLevel, retries: RetryCount) -> bool {
     room == FillLevel::Free && !may_hide_failures(retries)
 }
 
-/// The retrying messages that a search of the pipeline's dead letters leaves out.
+/// The retrying messages that [`read_waiting`] can't read.
 pub(crate) fn unsearched_retries(pipeline: &RetryPipeline) -> Option<String> {
     let words = pipeline.spec.broker.capabilities().words;
     let broker = pipeline.spec.broker.capabilities().kind;
     let place = match pipeline.spec.mode() {
-        RetryMode::Broker | RetryMode::Application => format!("the retry {}", words.queues),
+        RetryMode::Broker | RetryMode::Application => return None,
         RetryMode::Native => format!("the {}", words.work_queue),
         RetryMode::None if broker == BrokerKind::Sqs => format!("the {}", words.work_queue),
         RetryMode::None if broker == BrokerKind::Nats => "the stream".to_owned(),
         RetryMode::None if pipeline.spec.has_external_dlq() => {
-            format!("any retry {} of the application", words.queues)
+            format!("any retry {} of the application that Redrive does not know", words.queues)
         }
         RetryMode::None => return None,
     };

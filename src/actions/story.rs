@@ -92,6 +92,7 @@ impl StorySearch<'_> {
         let replays = self.list_replays(&collector).await;
         self.search_settled(&collector).await;
         self.search_other_queues(replays.as_deref(), &collector).await;
+        let retry_queues = self.search_retry_queues(&collector).await;
         self.search_files(&collector).await;
         if let Some(replays) = replays {
             self.search_audit_records(replays, &collector).await;
@@ -101,6 +102,11 @@ impl StorySearch<'_> {
         let words = self.broker.capabilities().words;
         let mut report = collector.lock().take_report(&self.queue.name, words);
         report.not_searched.extend(self.describe_unkept());
+        for story in report.stories.iter_mut().filter(|story| story.state == StoryState::Waiting) {
+            if story.queues.iter().all(|queue| retry_queues.contains(queue)) {
+                story.state = StoryState::Retrying;
+            }
+        }
         if report.stories.iter().any(|story| story.state == StoryState::Replayed) {
             report.not_searched.extend(self.queue.pipeline.as_deref().and_then(unsearched_retries));
         }

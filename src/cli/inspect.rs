@@ -2,6 +2,7 @@
 
 mod commands;
 mod recovery;
+mod retries;
 mod story;
 #[cfg(test)]
 mod tests;
@@ -26,6 +27,7 @@ use super::replay::{Ending, failed};
 use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::retry_report::RetryReport;
 use crate::actions::story::StoryQuery;
 use crate::brokers::interface::ScanError;
 use crate::resources::PolicyNeed;
@@ -199,13 +201,16 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
     if chosen.stop.is_cancelled() {
         return Err(chosen.explain(ScanError::Cancelled, &arguments.broker).into());
     }
-    print_report(arguments, &chosen, report, history, is_short)
+    let retries = arguments.read_retries(&chosen, &report).await;
+    print_report(arguments, &chosen, InspectOutput { report, retries, history }, is_short)
 }
 
 #[derive(Serialize)]
 struct InspectOutput {
     #[serde(flatten)]
     report: InspectReport,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retries: Option<RetryReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
     history: Option<ShownHistory>,
 }
@@ -214,8 +219,7 @@ struct InspectOutput {
 fn print_report(
     arguments: &InspectArguments,
     chosen: &ChosenQueue,
-    mut report: InspectReport,
-    history: Option<ShownHistory>,
+    InspectOutput { mut report, retries, history }: InspectOutput,
     is_short: bool,
 ) -> Result<Ending, CommandError> {
     let gaps = report.search.as_ref().map(|search| search.not_searched.clone()).unwrap_or_default();
@@ -225,7 +229,10 @@ fn print_report(
         Ok(()) => {
             let commands = arguments.to_commands(chosen, &report);
             let gap = if places.is_empty() { "" } else { "\n" };
-            (describe(&mut report, &commands, is_short) + &stories + gap + &places, Ending::Good)
+            (
+                describe(&mut report, retries.as_ref(), &commands, is_short) + &stories + gap + &places,
+                Ending::Good,
+            )
         }
         Err(error) if !history.as_ref().is_some_and(ShownHistory::has_stories) => return Err(error.into()),
         Err(_) => {
@@ -233,16 +240,21 @@ fn print_report(
             (text::without_match(&report, &stories, &places), Ending::Failed)
         }
     };
-    let outcome = arguments.output.print(&InspectOutput { report, history }, &text);
+    let outcome = arguments.output.print(&InspectOutput { report, retries, history }, &text);
     Ok(if outcome == CommandOutcome::Failed { Ending::Failed } else { ending })
 }
 
 /// Completes the report for output, and returns its text.
-fn describe(report: &mut InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+fn describe(
+    report: &mut InspectReport,
+    retries: Option<&RetryReport>,
+    commands: &InspectCommands,
+    is_short: bool,
+) -> String {
     commands.add_to_report(report);
     // JSON doesn't escape every character that a terminal interprets.
     report.strings_mut().for_each(|text| *text = clean(text));
-    text::report(report, commands, is_short)
+    text::report(report, retries, commands, is_short)
 }
 
 impl InspectArguments {
@@ -256,6 +268,17 @@ impl InspectArguments {
             false => "headers that replayPolicy.visibleHeaders doesn't list",
         };
         Err(InspectError::Hidden { hidden, remedy: self.cluster.with_kubectl_flags(missing) })
+    }
+
+    /// A search finds the retrying messages through their stories.
+    async fn read_retries(&self, chosen: &ChosenQueue, report: &InspectReport) -> Option<RetryReport> {
+        let is_filtered = self.search.is_some() || self.message_id.is_some() || self.cause.is_some();
+        if is_filtered || report.retrying.unwrap_or(0) == 0 {
+            return None;
+        }
+        let mut retries = RetryReport::read(&chosen.queue, &*chosen.broker.client(), &chosen.stop).await;
+        retries.strings_mut().for_each(|text| *text = clean(text));
+        Some(retries)
     }
 
     fn to_request(&self, chosen: &ChosenQueue, is_short: bool) -> Result<InspectRequest, InspectError> {

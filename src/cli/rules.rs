@@ -1,7 +1,9 @@
 //! Checks fields that exclude each other, as the CRD's validation rules do. `topology::validate` can't check them,
 //! because its input no longer has these fields.
 
-use crate::resources::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, RETENTION_NEEDS_OWN_QUEUE};
+use crate::resources::rules::{
+    EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, RECENT_ERRORS_NEED_RETRIES, RETENTION_NEEDS_OWN_QUEUE,
+};
 use crate::resources::{
     ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url,
 };
@@ -27,6 +29,9 @@ pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
         if let Some(Err(why)) = policy.trace_url.as_deref().map(check_trace_url) {
             found.push(("replayPolicy.traceUrl", why));
         }
+    }
+    if spec.recent_errors && !matches!(spec.mode(), RetryMode::Broker | RetryMode::Application) {
+        found.push(("recentErrors", RECENT_ERRORS_NEED_RETRIES));
     }
     if spec.delete_adopted && !spec.adopt {
         found.push(("deleteAdopted", "has no effect without adopt: set adopt as well, or leave it out"));

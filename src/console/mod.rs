@@ -13,6 +13,7 @@ mod index;
 mod login;
 mod pages;
 mod restores;
+mod retry_reads;
 mod scans;
 mod server;
 mod settings;

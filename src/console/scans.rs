@@ -32,7 +32,7 @@ use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::expiry::NextExpiry;
 use crate::actions::leased_read::{BILLED_COUNT_PAUSE, permit_read};
-use crate::actions::overview::{CauseReader, pause_after};
+use crate::actions::overview::{CauseReader, PARALLEL_READS, pause_after};
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::retries::ApplicationRetries;
@@ -49,8 +49,6 @@ const MAX_KEPT_BYTES: usize = 16 << 20;
 /// The same during the automatic read of a small queue, which must not drop the large scan of another page.
 const MAX_FOLLOWED_BYTES: usize = 144 << 20;
 const MAX_SCANS: usize = 64;
-/// The team console's maximum number of parallel scans, and separately of its other reads.
-const TEAM_READS: usize = 2;
 /// The time without a request after which a scan counts as idle.
 const IDLE_AFTER: SignedDuration = SignedDuration::from_mins(5);
 /// The delay before a page retries a scan that failed before it read any message.
@@ -557,7 +555,7 @@ impl MessageVisitor for Arc<QueueScan> {
 pub(super) struct Scans {
     /// Most recently used first.
     recent: Mutex<Vec<Arc<QueueScan>>>,
-    /// The local console reads one queue at a time.
+    /// The permits for scans.
     pub(super) turn: Arc<Semaphore>,
     /// The permits for exports, edit previews and story searches. They are separate, so that a slow download delays no
     /// scan of another queue.
@@ -573,11 +571,10 @@ pub(super) struct Scans {
 
 impl Scans {
     pub(super) fn new(stop: CancellationToken, limits: Option<ScanLimits>) -> Self {
-        let (scans, others) =
-            if limits.is_some() { (TEAM_READS, TEAM_READS) } else { (1, Semaphore::MAX_PERMITS) };
+        let others = if limits.is_some() { PARALLEL_READS } else { Semaphore::MAX_PERMITS };
         Self {
             recent: Mutex::default(),
-            turn: Arc::new(Semaphore::new(scans)),
+            turn: Arc::new(Semaphore::new(PARALLEL_READS)),
             other_turns: Arc::new(Semaphore::new(others)),
             limits,
             overview: None,

@@ -16,6 +16,7 @@ use super::edit_reads::EditReads;
 use super::error::PageError;
 use super::filter::{MessageFilter, ShownSelection};
 use super::restores::ConsoleRestores;
+use super::retry_reads::RetryReads;
 use super::scans::{QueueSource, Scans};
 use super::settings::{ApprovalNames, TeamSettings};
 use super::stories::StoryReads;
@@ -76,6 +77,7 @@ pub(super) struct Console {
     pub(super) edit_reads: EditReads,
     pub(super) restores: ConsoleRestores,
     pub(super) stories: StoryReads,
+    pub(super) retry_reads: RetryReads,
     /// The name under which the API server or the broker knows the user of a local console.
     pub(super) user: OnceCell<String>,
 }
@@ -113,6 +115,7 @@ impl Console {
             edit_reads: EditReads::default(),
             restores: ConsoleRestores::default(),
             stories: StoryReads::default(),
+            retry_reads: RetryReads::default(),
             user: OnceCell::new(),
         }
     }

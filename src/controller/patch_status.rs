@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::api_server::{WriteError, written};
+use crate::resources::RetryPipeline;
 
 /// The JSON patch operations from one status to another, by top-level keys; the keys in `others` are not changed.
 pub(super) fn steps(before: &impl Serialize, after: &impl Serialize, others: &[&str]) -> Vec<Value> {
@@ -27,6 +28,21 @@ pub(super) fn steps(before: &impl Serialize, after: &impl Serialize, others: &[&
 /// Replaces one value as a whole: a merge would never remove its optional parts.
 pub(super) fn set(key: &str, value: &Value) -> Value {
     json!({"op": "add", "path": format!("/status/{key}"), "value": value})
+}
+
+/// Writes or removes the part of a status that one task owns. It fails if the spec has changed since `object` was read,
+/// because an edit can turn that task off.
+pub(super) async fn write_part(
+    client: &Client,
+    object: &RetryPipeline,
+    key: &str,
+    value: Option<impl Serialize>,
+) -> Result<RetryPipeline, WriteError> {
+    let removal = || json!({"op": "remove", "path": format!("/status/{key}")});
+    let step = value.map_or_else(removal, |value| set(key, &json!(value)));
+    let same_spec =
+        json!({"op": "test", "path": "/metadata/generation", "value": object.metadata.generation});
+    patch_status(client, object, true, vec![same_spec, step], true).await
 }
 
 /// Applies JSON patch operations to the status of the resource with this UID. `seen` is whether the resource was seen

@@ -85,6 +85,13 @@ impl QueueMetrics {
         self.lock().get(uid)?.iter().find(|queue| queue.role == QueuePurpose::DeadLetter)?.totals.messages
     }
 
+    /// Whether any retry queue of a pipeline has messages; `None` before the first read.
+    pub(crate) fn has_retries(&self, uid: &str) -> Option<bool> {
+        let is_filled =
+            |queue: &QueueNumbers| matches!(queue.role, QueuePurpose::Retry { .. }) && queue.filled.is_some();
+        Some(self.lock().get(uid)?.iter().any(is_filled))
+    }
+
     /// Calls `each` for the queues of a pipeline.
     pub(crate) fn of(&self, uid: &str, each: impl FnMut(&QueueNumbers)) {
         self.lock().get(uid).into_iter().flatten().for_each(each);

@@ -5,7 +5,9 @@ use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::rewrite::last_replay;
 use redrive_replay::framework::FrameworkTable;
+use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
 use redrive_replay::message::Message;
+use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
 
 use super::clock::epoch_millis;
@@ -14,6 +16,8 @@ use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, Sc
 /// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
 pub(crate) const MAX_MESSAGES: u64 = 20_000;
 const MAX_MEBIBYTES: i64 = 128;
+const SAMPLE_MESSAGES: u64 = 2_000;
+const SAMPLE_BYTES: u64 = 16 << 20;
 
 pub(crate) struct SurveyCounter {
     queues: PipelineQueues,
@@ -27,7 +31,7 @@ pub(crate) struct SurveyCounter {
     pub(crate) moved_by: Option<String>,
 }
 
-/// As [`scan_small_queue`], for all messages of these queues.
+/// Counts all messages of these queues. Of a large queue it reads a sample, if that keeps the queue's order.
 pub(crate) async fn count_causes(
     dlq: &dyn DeadLetterQueue,
     bytes: Option<i64>,
@@ -35,7 +39,34 @@ pub(crate) async fn count_causes(
     frameworks: FrameworkTable,
     stop: &CancellationToken,
 ) -> Result<CoveredScan<SurveyCounter>, ScanError> {
-    scan_small_queue(dlq, bytes, SurveyCounter::new(dlq.with_routes(queues).await?, frameworks), stop).await
+    let counter = SurveyCounter::new(dlq.with_routes(queues).await?, frameworks);
+    let ready = dlq.count_ready().await?;
+    let Some(ready) = ready.filter(|_| is_large(ready, bytes)) else {
+        return scan_small_queue(dlq, bytes, counter, stop).await;
+    };
+    let mean_size = bytes.unwrap_or_default().unsigned_abs() / ready.max(1);
+    let size = (SAMPLE_BYTES / mean_size.max(1)).clamp(1, SAMPLE_MESSAGES);
+    let newest = dlq.end_offsets().and_then(|end| dlq.seek(&LogScope::newest(end, size)));
+    let sampled = match &newest {
+        Some(view) => view.scan(2 * MAX_MESSAGES, stop, counter).await?,
+        None if dlq.permits_partial_read() => dlq.scan(size, stop, counter).await?,
+        None => return Err(too_large()),
+    };
+    let gap = CoverageGap::Sample {
+        unread: ready.saturating_sub(sampled.counts.read),
+        is_newest: newest.is_some(),
+    };
+    Ok(CoveredScan { coverage: ReadCoverage::Partial(vec![gap]), ..sampled })
+}
+
+fn is_large(ready: Option<u64>, bytes: Option<i64>) -> bool {
+    ready > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20)
+}
+
+fn too_large() -> ScanError {
+    ScanError::Unsafe(format!(
+        "the queue has more than {MAX_MESSAGES} messages or {MAX_MEBIBYTES} MiB: use redrive inspect"
+    ))
 }
 
 /// Refuses a large queue, because a partial read can reorder it. `bytes` is the queue's size.
@@ -45,11 +76,8 @@ pub(crate) async fn scan_small_queue(
     counter: SurveyCounter,
     stop: &CancellationToken,
 ) -> Result<CoveredScan<SurveyCounter>, ScanError> {
-    if dlq.count_ready().await? > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20) {
-        let why = format!(
-            "the queue has more than {MAX_MESSAGES} messages or {MAX_MEBIBYTES} MiB: use redrive inspect"
-        );
-        return Err(ScanError::Unsafe(why));
+    if is_large(dlq.count_ready().await?, bytes) {
+        return Err(too_large());
     }
     dlq.scan(2 * MAX_MESSAGES, stop, counter).await
 }

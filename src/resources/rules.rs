@@ -146,7 +146,19 @@ pub(crate) const BREAKER_NEEDS_RETRIES: &str = "the circuit breaker pauses the r
 pub(crate) const RECOVERY_NEEDS_TARGET: &str =
     "recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery";
 
-const PIPELINE: [(&str, &str); 18] = [
+pub(crate) const RECENT_ERRORS_NEED_RETRIES: &str = "recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes";
+
+const PIPELINE: [(&str, &str); 19] = [
+    (
+        concat!(
+            "!has(self.recentErrors) || !self.recentErrors || (",
+            unset!("retry", "mode"),
+            " || self.retry.mode in ['Broker', 'Application']) && (",
+            unset!("deadLetter", "ownership"),
+            " || self.deadLetter.ownership != 'External')"
+        ),
+        RECENT_ERRORS_NEED_RETRIES,
+    ),
     (
         concat!(
             unset!("replayPolicy", "preset"),

@@ -90,6 +90,7 @@ mod replay_returns;
 mod replay_routing_keys;
 mod replay_sums;
 mod replicas;
+mod retrying;
 mod rights;
 mod runbooks;
 #[path = "../support/seeded.rs"]

@@ -169,3 +169,13 @@ base: pipeline
 manifest: {spec: {retry: {mode: Magic}}}
 refused:
   - 'spec.retry.mode: Unsupported value: "Magic": supported values: "Broker", "Application", "Native", "None"'
+---
+case: recent errors
+base: pipeline
+manifest: {spec: {recentErrors: true}}
+---
+case: recent errors without retries
+base: pipeline
+manifest: {spec: {retry: {mode: None}, recentErrors: true}}
+refused:
+  - 'spec: recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes'

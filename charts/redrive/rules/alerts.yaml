@@ -68,6 +68,8 @@ groups:
           top_cause: &top_cause >-
             {{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }} ({{ .Labels.cause }}){{ end }}
+            {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q} == 1"
+            $labels.resource_namespace $labels.pipeline | query }}, in a sample{{ end }}
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveoutageunresolved
 
   - name: redrive-dead-letters
@@ -250,6 +252,9 @@ groups:
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{ $value | humanize }} messages per second"
           description: "A dependency of the consumer is probably down. Each retry adds load to it, and after the last retry the messages become dead letters. Run `redrive status -n {{ $labels.resource_namespace }}` to check whether the failures continue."
+          top_cause: &retry_causes >-
+            {{ range $index, $cause := printf "redrive_retry_cause_since_timestamp_seconds{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query | sortByLabel "summary" }}{{ if $index }}, {{ end }}{{ .Labels.summary }} ({{ .Labels.cause }}){{ end }}
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretrystorm
 
       - alert: RedriveRetryRateHigh
@@ -263,6 +268,7 @@ groups:
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries more than three times as many messages as in the day before"
           description: "More messages than usual fail at first and are processed late: {{ $value | humanize }} retries per second. Check the consumer's log, and what was released or changed in the last hours."
+          top_cause: *retry_causes
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretryratehigh
 
       # While a retry queue works, its number of messages changes within its delay. The alert therefore

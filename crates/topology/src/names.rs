@@ -170,9 +170,16 @@ pub fn is_originals_queue(queue: &str) -> bool {
     queue.ends_with(ORIGINALS_SUFFIX)
 }
 
-/// Whether Redrive has declared a queue for its replays, so that it is no part of any route.
+const RECENT_ERRORS_SUFFIX: &str = ".redrive.errors";
+
+/// The queue in which the consumers of a work queue leave their recent errors, and its exchange.
+pub fn recent_errors_queue(work_queue: &str) -> String {
+    format!("{work_queue}{RECENT_ERRORS_SUFFIX}")
+}
+
+/// Whether Redrive has declared a queue for its own use, so that it is no part of any route.
 pub fn is_auxiliary_queue(queue: &str) -> bool {
-    is_replay_lock(queue) || is_originals_queue(queue)
+    is_replay_lock(queue) || is_originals_queue(queue) || queue.ends_with(RECENT_ERRORS_SUFFIX)
 }
 
 /// A name with `{queue}` for the queue's name, if that occurs in it as a separate word.

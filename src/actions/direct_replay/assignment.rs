@@ -207,6 +207,7 @@ impl TargetAssignment {
             match *gap {
                 CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or(unread),
                 CoverageGap::Held(count) => unplanned.held = count,
+                CoverageGap::Sample { unread, .. } => unplanned.unread = unread,
                 CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
                 CoverageGap::Leased(LeaseGap::BehindGroup(_)) if self.covers_unseen() => {}
                 CoverageGap::OpenTransaction | CoverageGap::Uncollected(_) | CoverageGap::Leased(_) => {

@@ -32,6 +32,8 @@ use crate::replay_worker::survey::{SurveyCounter, count_causes};
 use crate::resources::{DeadLetterSurvey, RetryPipeline, timestamp};
 
 pub(crate) const MAX_CAUSES: usize = 10;
+/// More than one, so that a long read delays no other queue.
+pub(crate) const PARALLEL_READS: usize = 2;
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// An unchanged depth can hide messages that have replaced others.
 const MAX_READ_AGE: SignedDuration = SignedDuration::from_mins(5);
@@ -120,7 +122,8 @@ impl CauseRead {
         }
         causes.truncate(MAX_CAUSES);
         causes.shrink_to_fit();
-        let oldest = statistics.histogram().oldest.and_then(timestamp);
+        let oldest =
+            statistics.histogram().oldest.filter(|_| !scan.coverage.skips_oldest()).and_then(timestamp);
         Self { time, depth: scan.counts.read, room, messages: *messages, is_complete, oldest, causes }
     }
 
@@ -201,7 +204,7 @@ impl CauseReader {
     pub(super) fn new(stop: CancellationToken, min_pause: Duration) -> Self {
         let mut outcomes = AnswerCache::new(min_pause.max(REQUEST_PAUSE));
         outcomes.idle_time = |outcome: &CauseReadOutcome| outcome.waited;
-        Self { outcomes, turns: Arc::new(Semaphore::new(1)), reads: TaskTracker::new(), stop }
+        Self { outcomes, turns: Arc::new(Semaphore::new(PARALLEL_READS)), reads: TaskTracker::new(), stop }
     }
 
     pub(super) fn last(&self, pipeline: &RetryPipeline) -> Option<Arc<CauseRead>> {

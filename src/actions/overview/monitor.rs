@@ -17,6 +17,7 @@ use super::collections::CollectionReader;
 use super::connections::{BrokerConnections, BrokerConnector, LiveAccess, explain_uncounted_retries};
 use super::other_queues::add_other_queues;
 use super::pipelines::CountedPipeline;
+use super::recent_errors::RecentErrorReader;
 use super::rows::{DeadLetterOverview, OmissionReasons, PipelineRow};
 use super::watched_broker::WatchedBroker;
 use super::{full_name, retain_open};
@@ -45,6 +46,7 @@ pub(crate) struct OverviewMonitor {
     pub(crate) only_queue: Option<String>,
     causes: CauseReader,
     free_causes: FreeCauseReader,
+    recent_errors: RecentErrorReader,
     collections: CollectionReader,
 }
 
@@ -56,6 +58,7 @@ impl OverviewMonitor {
             only_broker: OnceLock::new(),
             only_queue: None,
             collections: CollectionReader::new(),
+            recent_errors: RecentErrorReader::new(),
             free_causes: FreeCauseReader::new(stop.clone()),
             causes: CauseReader::new(stop, min_read_pause),
         }
@@ -196,7 +199,19 @@ impl OverviewMonitor {
             });
             one.to_row(self.causes.last(&one.pipeline).as_deref(), result.err(), attempt.now)
         };
-        counted.iter().map(to_row).collect()
+        let mut rows = Vec::from_iter(counted.iter().map(to_row));
+        let with_errors = rows
+            .iter_mut()
+            .zip(counted)
+            .filter(|(_, one)| one.pipeline.spec.recent_errors && one.retrying != Ok(0));
+        for (position, (row, one)) in with_errors.enumerate() {
+            let connection = one.connection.as_ref().filter(|connection| connection.may_read_messages);
+            let broker = connection
+                .filter(|_| position < MAX_READ_PIPELINES)
+                .map(|connection| &connection.broker.reached);
+            row.recent_errors = self.recent_errors.list(&one.pipeline, broker, attempt);
+        }
+        rows
     }
 }
 

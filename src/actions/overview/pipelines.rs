@@ -64,12 +64,13 @@ impl CountedPipeline {
         live.or_else(|| dead_letter_queue(&self.pipeline).map(QueueDepth::total))
     }
 
-    /// Pipelines with growth or retries come first, then those that are not Ready, then the largest.
+    /// Pipelines with growth, retries or a loop come first, then those that are not Ready, then the largest.
     pub(super) fn rank(&self) -> impl Ord + use<> {
         let growth = self.live.as_ref().map_or(0, |live| live.trend.growth.per_minute());
         let metadata = &self.pipeline.metadata;
         (
             Reverse(growth.saturating_add(self.retrying.unwrap_or(0))),
+            self.pipeline.failure_loop().is_none(),
             self.pipeline.is_ready(),
             Reverse(self.depth()),
             metadata.namespace.clone(),
@@ -179,6 +180,7 @@ impl CountedPipeline {
             shared_total: depth.filter(|_| is_shared),
             is_own_share: own_share.is_some(),
             retrying: self.retrying,
+            recent_errors: Vec::new(),
             age,
             trend: self.trend(room == FillLevel::Full),
             why_not_read: error.map(|error| error.to_string()).or_else(why_not_surveyed),

@@ -108,6 +108,8 @@ pub(crate) struct PipelineRow {
     /// Whether `dead_letters` excludes the messages of those queues.
     pub(crate) is_own_share: bool,
     pub(crate) retrying: RetryCount,
+    /// The causes of the retrying messages. Their counts are those of samples.
+    pub(crate) recent_errors: Vec<CauseRow>,
     /// The age of the counts and of the trend.
     pub(crate) age: DataAge,
     pub(crate) trend: DepthTrend,
@@ -120,6 +122,8 @@ impl PipelineRow {
     pub(crate) fn is_failing(&self) -> bool {
         self.trend.growth.is_growing()
             || self.retrying.is_ok_and(|count| count > 0)
+            || !self.recent_errors.is_empty()
+            || self.pipeline.failure_loop().is_some()
             || self.causes.as_ref().is_some_and(CauseList::has_recent_failures)
     }
 

@@ -16,7 +16,7 @@ const MAX_ROUTES_AGE: Duration = Duration::from_mins(1);
 /// The retry queues that can hold the messages of some work queues.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ApplicationRetryQueues {
-    own: Vec<String>,
+    pub(super) own: Vec<String>,
     /// These can also hold the messages of other work queues.
     shared: Vec<String>,
 }
@@ -65,7 +65,7 @@ pub(crate) async fn count_consumer_retries(broker: &dyn Broker, dlq: &str) -> Re
 #[derive(Clone, Debug)]
 pub(crate) struct ApplicationRetries {
     routes_read: Option<Instant>,
-    queues: Option<ApplicationRetryQueues>,
+    pub(super) queues: Option<ApplicationRetryQueues>,
     pub(crate) count: RetryCount,
 }
 

@@ -14,6 +14,7 @@ use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT};
 use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::retries::{WaitingRead, read_waiting};
 use crate::brokers::interface::{BrokerError, DeadLetterQueue, LockPolicy, MessageVisitor, ScanError};
 use crate::resources::DlqReplay;
 
@@ -137,6 +138,26 @@ impl StorySearch<'_> {
             };
             report_place(collector, place, self.search_queue(queue, content, collector.clone()).await);
         }
+    }
+
+    /// Returns the names of the queues that it has read.
+    pub(super) async fn search_retry_queues(&self, collector: &SharedCollector) -> Vec<String> {
+        let mut add = |name: &str, mut message: Message| {
+            let fingerprint = Fingerprint::of(&message);
+            self.queue.queues.remove_foreign_headers(&mut message);
+            collector.lock().add_message(
+                self.queue,
+                message,
+                fingerprint,
+                &CopyPlace::Queue(name.to_owned()),
+            );
+        };
+        let WaitingRead { queues, gaps } = read_waiting(self.queue, self.broker, self.stop, &mut add).await;
+        let report = &mut collector.lock().report;
+        let place = format!("the retry {}", self.broker.capabilities().words.queues);
+        report.searched.extend((!queues.is_empty()).then_some(place));
+        report.not_searched.extend(gaps);
+        queues
     }
 
     async fn search_queue(

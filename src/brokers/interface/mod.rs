@@ -56,7 +56,8 @@ pub(crate) use self::ledger::{LedgerState, LoggedMessage, RecordedReopening, Reo
 pub(crate) use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
 pub use self::queue::LockPolicy;
 pub(crate) use self::queue::{
-    DeadLetterQueue, OpenOptions, PipelineClaim, PipelineOwner, QueueState, QueueSurroundings,
+    DeadLetterQueue, MAX_PEEK_BYTES, MAX_PEEK_MESSAGES, OpenOptions, PeekedMessages, PipelineClaim,
+    PipelineOwner, QueueState, QueueSurroundings,
 };
 pub(crate) use self::record_logs::RecordLogs;
 #[cfg(any(feature = "kafka", test))]
@@ -195,6 +196,15 @@ pub(crate) trait Broker: QueueObserver {
         _queue: &'a str,
     ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
         Box::pin(async move { Ok(Some(format!("{} has no exchanges", self.capabilities().words.product))) })
+    }
+
+    /// Declares the queue of recent errors and its exchange, which have the same name, or postpones their expiry.
+    fn declare_recent_errors<'a>(
+        &'a self,
+        _vhost: &'a str,
+        _name: &'a str,
+    ) -> BoxFuture<'a, Result<(), BrokerError>> {
+        Box::pin(async { Ok(()) })
     }
 
     /// Connects in order to append messages to a queue. The broker shows the connection as `purpose`.

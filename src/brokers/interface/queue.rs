@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_replay::message::Message;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::log_scope::LogScope;
@@ -18,6 +19,16 @@ use super::plan_check::PlanCheck;
 use super::record_logs::RecordLogs;
 use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
 use super::scan_error::ScanError;
+
+pub(crate) const MAX_PEEK_MESSAGES: u64 = 5_000;
+pub(crate) const MAX_PEEK_BYTES: u64 = 32 << 20;
+
+/// The first messages of a queue.
+#[derive(Default)]
+pub(crate) struct PeekedMessages {
+    pub(crate) messages: Vec<Message>,
+    pub(crate) has_more: bool,
+}
 
 /// A queue whose lock this process has, until [`Self::close`].
 pub(crate) trait DeadLetterQueue: Send + Sync {
@@ -111,6 +122,17 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
         stop: &'a CancellationToken,
         sink: &'a mut dyn ScanSink,
     ) -> BoxFuture<'a, Result<ReadResult, ScanError>>;
+
+    /// Whether a read of only its first messages keeps the order of the queue.
+    fn permits_partial_read(&self) -> bool {
+        false
+    }
+
+    /// Reads a queue whose messages wait for a deadline, as in a retry queue. It holds them only for a moment, and keeps
+    /// their order. Refuses a queue above [`MAX_PEEK_MESSAGES`] or [`MAX_PEEK_BYTES`], unless it can read a part.
+    fn peek(&self) -> BoxFuture<'_, Result<PeekedMessages, ScanError>> {
+        Box::pin(async { Err(ScanError::Unsafe("this broker has no retry queues".to_owned())) })
+    }
 
     /// Releases the lock.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {

@@ -31,6 +31,9 @@ pub(crate) trait RecordLogs: Send + Sync {
     /// False if the broker does not report it.
     fn is_compacted<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>>;
 
+    /// The records of a topic that its consumer group has not committed. Empty unless that group is known.
+    fn uncommitted<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Vec<LogRange>, BrokerError>>;
+
     /// The records in the retry topics of a work topic that their consumers have not committed, as far as ACLs show them.
     fn waiting_retries<'a>(
         &'a self,

@@ -75,6 +75,22 @@ impl RecordLogs for WorkTopics {
         })
     }
 
+    fn uncommitted<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Vec<LogRange>, BrokerError>> {
+        Box::pin(async move {
+            let stable = self.ranges(topic).await?;
+            let Some(group) = self.cluster.read_watched_group(topic).await? else { return Ok(Vec::new()) };
+            let ranges = group.position.partitions.into_iter().map(|(partition, position)| {
+                let end = stable.get(&partition).map_or(0, |range| range.end);
+                LogRange {
+                    topic: topic.to_owned(),
+                    partition,
+                    offsets: position.unread.start.cast_signed()..end,
+                }
+            });
+            Ok(ranges.filter(|range| !range.offsets.is_empty()).collect())
+        })
+    }
+
     fn waiting_retries<'a>(
         &'a self,
         work_topic: &'a str,
@@ -87,19 +103,9 @@ impl RecordLogs for WorkTopics {
             };
             let mut waiting = Vec::new();
             for topic in list_retry_topics(&self.cluster, work_topic, &query).await?.into_keys() {
-                let stable = match self.ranges(&topic).await {
-                    Err(BrokerError::Forbidden { .. } | BrokerError::NotFound { .. }) => continue,
-                    ranges => ranges?,
-                };
-                let Some(group) = self.cluster.read_watched_group(&topic).await? else { continue };
-                for (partition, position) in group.position.partitions {
-                    let offsets = position.unread.start.cast_signed()
-                        ..stable.get(&partition).map_or(0, |range| range.end);
-                    waiting.extend((!offsets.is_empty()).then(|| LogRange {
-                        topic: topic.clone(),
-                        partition,
-                        offsets,
-                    }));
+                match self.uncommitted(&topic).await {
+                    Err(BrokerError::Forbidden { .. } | BrokerError::NotFound { .. }) => {}
+                    ranges => waiting.extend(ranges?),
                 }
             }
             Ok(waiting)

@@ -55,6 +55,10 @@ impl RecordLogs for MemoryLogs {
         Box::pin(ready(Ok(false)))
     }
 
+    fn uncommitted<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<Vec<LogRange>, BrokerError>> {
+        Box::pin(ready(Ok(Vec::new())))
+    }
+
     fn waiting_retries<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<Vec<LogRange>, BrokerError>> {
         Box::pin(ready(Ok(Vec::new())))
     }

@@ -79,6 +79,10 @@ impl NatsQueue {
 }
 
 impl DeadLetterQueue for NatsQueue {
+    fn permits_partial_read(&self) -> bool {
+        true
+    }
+
     fn name(&self) -> &str {
         &self.name
     }

@@ -3,6 +3,8 @@
 //! A line that starts with a tag is printed only if the tag applies: `[Managed]`, `[Shared]` and `[External]` for
 //! that ownership, `[declare]` if the application may declare the work queue, and `[exchange]` if the pipeline has
 //! an exchange. `[cause]` applies if the consumer reports the cause of a failure, and `[plain]` if it only rejects.
+//! `[sample]` applies if it also sends each error to the queue of recent errors. That needs a channel of its own, whose
+//! failure must not affect the message.
 //!
 //! An application with an External DLQ keeps its declarations, `[settings]` and retries, and publishes copies directly
 //! to the DLQ. It gets only the lines after `[reporting]`, and `[direct]` lines in place of `[routed]` lines.
@@ -13,6 +15,7 @@
 use std::fmt::Write as _;
 
 use redrive_topology::model::PRIORITIES;
+use redrive_topology::names::recent_errors_queue;
 use redrive_topology::pipeline::PipelineNames;
 use serde_json::Value;
 
@@ -138,6 +141,7 @@ pub(super) fn render_template(
         ("{queue}", syntax.escape(&source.queue.name)),
         ("{queue in code}", syntax.to_source_code().escape(&source.queue.name)),
         ("{failure exchange}", syntax.to_source_code().escape(&failure_exchange)),
+        ("{errors exchange}", syntax.to_source_code().escape(&recent_errors_queue(&source.queue.name))),
         ("{dlq}", syntax.escape(&spec.dead_letter_name())),
         ("{dlq in code}", syntax.to_source_code().escape(&spec.dead_letter_name())),
         ("{arguments}", syntax.format_arguments(&queue_arguments(spec))),
@@ -150,6 +154,7 @@ pub(super) fn render_template(
     let applies = |tag: &str| match tag {
         "direct" => is_direct,
         "routed" => !is_direct && handling == ClientCode::ReportCause,
+        "sample" => spec.recent_errors && handling == ClientCode::ReportCause,
         "settings" => !is_direct,
         "declare" => !is_direct && source.ownership() != Ownership::Managed,
         "exchange" => exchange.is_some(),

@@ -64,7 +64,7 @@ fn output_with_coverage(
         superseded: report.superseded.clone(),
         groups: Default::default(),
     };
-    let text = describe(&mut report, &commands, true);
+    let text = describe(&mut report, None, &commands, true);
     assert!(text.lines().count() <= 28 && text.lines().all(|line| line.chars().count() <= 100), "{text}");
     assert!(!json!(report).to_string().contains('\u{202e}'), "{report:?}");
     (text, json!(report))

@@ -9,10 +9,11 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::names::counted;
 
 use super::commands::InspectCommands;
+use super::retries;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::actions::leased_read::mark_count;
+use crate::actions::retry_report::RetryReport;
 use crate::brokers::interface::Capabilities;
-use crate::cli::cause_cells::RETRYING;
 use crate::cli::replay::text::{buckets, number, paragraph};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
 
@@ -21,9 +22,14 @@ const SCREEN_LINES: usize = 28;
 /// The maximum number of causes in a command of the short output.
 const MAX_SHORT_COMMAND_CAUSES: usize = 21;
 
-pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+pub(super) fn report(
+    report: &InspectReport,
+    retries: Option<&RetryReport>,
+    commands: &InspectCommands,
+    is_short: bool,
+) -> String {
     let capabilities = report.capabilities;
-    let mut out = totals(report);
+    let mut out = totals(report, retries);
     report.route_notes.iter().for_each(|note| paragraph(&mut out, "Routes: ", note));
     for note in report.collection.iter().flat_map(|collection| &collection.notes) {
         paragraph(&mut out, note.label(), &note.text);
@@ -83,7 +89,7 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
     out + &next_step
 }
 
-fn totals(report: &InspectReport) -> String {
+fn totals(report: &InspectReport, retries: Option<&RetryReport>) -> String {
     let capabilities = report.capabilities;
     let words = capabilities.words;
     let queue = &report.queue;
@@ -98,7 +104,7 @@ fn totals(report: &InspectReport) -> String {
         None => format!("{queue}: a stream, {read} messages read\n"),
     };
     if let Some(retrying) = report.retrying.filter(|count| *count > 0) {
-        let _ = writeln!(out, "{} retrying, {RETRYING}", count(retrying));
+        out += &retries::describe(&count(retrying), retries, report.time);
     }
     if let Some(expiry) = report.next_expiry {
         paragraph(&mut out, "Next expiry: ", &expiry.describe(report.time));

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
+use redrive_replay::cause::row::CauseRow;
 use redrive_replay::inspection::depth_trend::DepthTrend;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -28,6 +29,10 @@ struct PipelineStatusRow<'a> {
     namespace: String,
     name: String,
     retrying: Option<u64>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    recent_errors: &'a [CauseRow],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failure_loop: Option<&'static str>,
     dead_letters: Option<i64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     approximate: bool,
@@ -94,6 +99,8 @@ fn pipeline_row(row: &PipelineRow, now: Timestamp) -> PipelineStatusRow<'_> {
         namespace: pipeline.namespace().unwrap_or_default(),
         name: pipeline.name_any(),
         retrying: row.retrying.ok(),
+        recent_errors: &row.recent_errors,
+        failure_loop: pipeline.failure_loop(),
         dead_letters: row.dead_letters,
         approximate: row.is_approximate(),
         shared_total: row.shared_total,

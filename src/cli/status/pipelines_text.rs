@@ -32,6 +32,8 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
     let causes = Vec::from_iter(pipelines.iter().map(|row| QueueCauses {
         name: full_name(&row.pipeline),
         retrying: row.retrying.unwrap_or(0),
+        recent_errors: &row.recent_errors,
+        failure_loop: row.pipeline.failure_loop(),
         list: row.causes.as_ref(),
     }));
     let recoveries = pipelines.iter().filter_map(|row| recovery_cells(&row.pipeline));
@@ -141,10 +143,13 @@ fn replay_cells(replay: &DlqReplay) -> [String; 5] {
 
 fn next_steps(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
     let broken = overview.pipelines.iter().find(|row| !row.pipeline.is_ready() && !row.pipeline.spec.suspend);
-    let filled = overview.pipelines.iter().find(|row| row.dead_letters > Some(0));
+    let filled =
+        overview.pipelines.iter().find(|row| row.dead_letters > Some(0) || row.retrying.unwrap_or(0) > 0);
+    let looping = overview.pipelines.iter().find(|row| row.pipeline.failure_loop().is_some());
     let waiting = overview.replays.iter().find(|one| is_awaiting_approval(one));
     let steps = [
         ("See why the pipeline is not Ready", "check", broken.map(|row| &row.pipeline.metadata)),
+        ("See what the consumers must change", "check", looping.map(|row| &row.pipeline.metadata)),
         ("See why the messages have failed", "inspect", filled.map(|row| &row.pipeline.metadata)),
         ("Review the replay", "approve", waiting.map(|one| &one.metadata)),
     ];

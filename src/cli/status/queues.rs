@@ -94,6 +94,8 @@ fn describe_causes(arguments: &StatusArguments, overview: &DeadLetterOverview, w
     let queues = Vec::from_iter(overview.queues.iter().map(|row| QueueCauses {
         name: row.queue.name.clone(),
         retrying: row.retrying.unwrap_or(0),
+        recent_errors: &[],
+        failure_loop: None,
         list: row.causes.as_ref(),
     }));
     let head = [&*words.queue.to_uppercase(), &words.messages.to_uppercase()];

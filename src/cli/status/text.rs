@@ -1,7 +1,7 @@
 //! The parts of the text that a cluster and a broker share.
 
 use jiff::Timestamp;
-use redrive_replay::cause::row::describe_percent;
+use redrive_replay::cause::row::{CauseRow, describe_percent};
 use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::roles::RouteRole;
 
@@ -107,6 +107,8 @@ fn with_expiry<T>([_vhost, name, messages, growth, trend, age, senders]: [T; 7],
 pub(super) struct QueueCauses<'a> {
     pub(super) name: String,
     pub(super) retrying: u64,
+    pub(super) recent_errors: &'a [CauseRow],
+    pub(super) failure_loop: Option<&'static str>,
     pub(super) list: Option<&'a CauseList>,
 }
 
@@ -116,7 +118,14 @@ impl QueueCauses<'_> {
             let count = count(Some(messages.cast_signed()));
             (messages > 0).then(|| [&self.name, label, &count, "-", "-", error].map(str::to_owned))
         };
-        let mut rows = Vec::from_iter(plain_row("retrying", self.retrying, RETRYING));
+        let in_loop =
+            self.failure_loop.map(|text| [&self.name, "redelivered", "-", "-", "-", text].map(str::to_owned));
+        let mut rows = Vec::from_iter(in_loop);
+        rows.extend(plain_row("retrying", self.retrying, RETRYING).filter(|_| self.recent_errors.is_empty()));
+        for row in self.recent_errors {
+            let [id, _, first_seen, last_seen, error] = cause_cells(row, now);
+            rows.push([self.name.clone(), id, "retrying".to_owned(), first_seen, last_seen, error]);
+        }
         let Some(list) = self.list else { return rows };
         let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
         let shown = if shows_all { list.causes.len() } else { failing.max(SHOWN_CAUSES) };

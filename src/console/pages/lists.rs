@@ -6,7 +6,7 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::truncate;
 use redrive_replay::words::capitalized;
 
-use super::activity::{RETRYING, first_seen, last_seen, new_mark};
+use super::activity::{first_seen, last_seen, new_mark};
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::charts::ChartPeriod;
 use super::notes::ShownNotes;
@@ -36,11 +36,6 @@ fn group_filter(search: &QueueSearch, group: &MessageGroup<'_>) -> MessageFilter
 
 fn replay_button(search: &QueueSearch, filter: &MessageFilter, progress: &ScanProgress) -> Markup {
     link_button("small", "Replay…", search.may_replay.and(search.action("/replay", filter, progress)))
-}
-
-/// The row above the causes of a pipeline's or a queue's page.
-pub(super) fn retrying(count: u64) -> Markup {
-    html! { @if count > 0 { p.notice.bad #retrying { b { (number(count)) " retrying. " } (RETRYING) } } }
 }
 
 /// One page of causes or variants, for a section with the id `causes`.

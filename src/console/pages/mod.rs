@@ -38,6 +38,7 @@ mod replay_result;
 mod replay_sections;
 mod rest;
 pub(super) mod restore;
+mod retries;
 mod search;
 mod stack_trace;
 pub(super) mod story;

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::cause::activity::describe_age;
-use redrive_replay::cause::row::describe_percent;
+use redrive_replay::cause::activity::{CauseActivity, describe_age};
+use redrive_replay::cause::row::{CauseRow, describe_percent};
 use redrive_replay::inspection::depth_trend::DepthTrend;
 use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
@@ -38,6 +38,8 @@ pub(super) struct ShownDlq<'a> {
     messages: Option<i64>,
     is_approximate: bool,
     retrying: u64,
+    recent_errors: &'a [CauseRow],
+    failure_loop: Option<&'static str>,
     has_uncounted_retries: bool,
     /// How the count relates to a shared queue.
     share: Option<String>,
@@ -88,6 +90,8 @@ impl<'a> ShownDlq<'a> {
             messages: row.dead_letters,
             is_approximate: row.is_approximate(),
             retrying: row.retrying.unwrap_or(0),
+            recent_errors: &row.recent_errors,
+            failure_loop: pipeline.failure_loop(),
             has_uncounted_retries: row.retrying.is_err() && may_hide_failures(row.retrying),
             share: row.shared_total.map(share),
             age: row.age,
@@ -121,6 +125,8 @@ impl<'a> ShownDlq<'a> {
             messages: queue.messages,
             is_approximate: row.is_approximate,
             retrying: row.retrying.unwrap_or(0),
+            recent_errors: &[],
+            failure_loop: None,
             has_uncounted_retries: row.has_uncounted_retries(),
             share: None,
             age: row.age,
@@ -133,6 +139,8 @@ impl<'a> ShownDlq<'a> {
     pub(super) fn is_failing(&self) -> bool {
         self.trend.growth.is_growing()
             || self.retrying > 0
+            || !self.recent_errors.is_empty()
+            || self.failure_loop.is_some()
             || self.causes.is_some_and(CauseList::has_recent_failures)
     }
 
@@ -155,17 +163,38 @@ impl<'a> ShownDlq<'a> {
                 small { @if self.age == DataAge::Unknown { "age " } (self.age.describe(now)) }
             }
             div.causes {
-                @if self.retrying > 0 || self.causes.is_some() { ul {
-                    @if self.retrying > 0 { li.retrying {
-                        span.number { b { (number(self.retrying)) } }
-                        span { b { "retrying" } span.error { (RETRYING) } }
-                    } }
+                @if self.is_failing() || self.causes.is_some() { ul {
+                    (self.early_rows())
                     @for cause in self.causes.into_iter().flat_map(shown_causes) { (self.cause_row(cause)) }
                 } }
                 @if let Some(list) = self.causes { (coverage(list, now, words)) }
                 (self.advice)
             }
         } }
+    }
+
+    /// The failures that have not reached the DLQ.
+    fn early_rows(&self) -> Markup {
+        let count = html! { @if self.retrying > 0 { b { (number(self.retrying)) } } };
+        html! {
+            @if let Some(text) = self.failure_loop { li.retrying {
+                span.number {}
+                span { b { "redelivered" } span.error { (capitalized(text)) "." } }
+            } }
+            @if self.retrying > 0 && self.recent_errors.is_empty() { li.retrying {
+                span.number { (count) }
+                span { b { "retrying" } span.error { (RETRYING) } }
+            } }
+            @for (position, row) in self.recent_errors.iter().enumerate() { li.retrying {
+                span.number { @if position == 0 { (count) } }
+                span {
+                    b { "retrying: " } a href={ (self.path) "#retrying" } { (row.summary) }
+                    @if let Some(text) = &row.text { span.error.preview { (pattern(truncate(text, MAX_ERROR))) } }
+                }
+                span.wide { small { "First seen" } (first_seen(row.period)) }
+                span.last-seen { @if row.period.last_seen.is_some() { small { "Last seen" } (last_seen(row.period, CauseActivity::StillFailing)) } }
+            } }
+        }
     }
 
     fn cause_row(&self, CauseLine { row, percent, activity }: &CauseLine) -> Markup {

@@ -44,7 +44,13 @@ pub(in crate::console) async fn show(
     let progress = search.scan.progress();
     let pipeline = queue.source.pipeline();
     let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
-    let is_failing = retrying(&search, &progress) > 0 || has_recent_failures(&progress, search.now);
+    let retrying = retrying(&search, &progress);
+    let retries =
+        (retrying > 0).then(|| console.retry_reads.current(&console.scans, &queue.source)).flatten();
+    let retries = super::retries::notice(retrying, retries.as_deref(), search.now);
+    let is_failing = retrying > 0
+        || has_recent_failures(&progress, search.now)
+        || pipeline.is_some_and(|pipeline| pipeline.failure_loop().is_some());
     let refresh = stories.refresh(QueueSearch::refresh(&progress));
     let content = html! {
         div #state .stack data-live {
@@ -70,7 +76,7 @@ pub(in crate::console) async fn show(
         } }
         (search.form())
         (stories.render(&search))
-        (results(&search, &progress, order, &notes))
+        (results(&search, &progress, order, &notes, &retries))
         div #jobs .later data-live { (super::missing_settings::forbidden_jobs(&console, queue)) }
     };
     Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
@@ -104,6 +110,7 @@ fn results(
     progress: &ScanProgress,
     order: CauseOrder,
     notes: &ShownNotes<'_>,
+    retries: &Markup,
 ) -> Markup {
     let capabilities = search.capabilities();
     let words = capabilities.words;
@@ -115,7 +122,7 @@ fn results(
         section.card #causes data-live {
             div.heading { h2 { "Causes" @if let Some((index, _)) = &rows { " in " (index.queue.name) } } (search.state(progress)) }
             @if let Some(note) = progress.ledger.as_ref().and_then(LedgerState::read_note) { p.muted { (capitalized(&note)) "." } }
-            (lists::retrying(retrying(search, progress)))
+            (retries)
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
                 Some((index, Ok(rows))) if !rows.is_empty() => {

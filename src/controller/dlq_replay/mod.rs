@@ -64,7 +64,7 @@ pub(crate) struct Replays {
     settings: super::ReplaySettings,
     /// The namespace of the workers' Jobs and of the audit stream's Secret.
     namespace: String,
-    guard: AddressGuard,
+    pub(super) guard: AddressGuard,
     workers: workers::ReplayWorkers,
     plans: planning::Plans,
     stored_plans: stored_plans::StoredPlans,

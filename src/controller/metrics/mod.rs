@@ -199,6 +199,16 @@ impl Families {
         let help = "Current differences between the broker and the pipeline";
         self.add("redrive_pipeline_drift_findings", help, labels.clone(), drift.open as f64);
         status.dead_letters.iter().for_each(|survey| self.survey(&labels, survey));
+        for cause in pipeline.recent_causes() {
+            let labels = labels.with([("cause", cause.id.clone()), ("summary", cause.summary.clone())]);
+            let help = "The first error of a cause whose messages are retrying";
+            self.add(
+                "redrive_retry_cause_since_timestamp_seconds",
+                help,
+                labels,
+                cause.since.0.as_second() as f64,
+            );
+        }
         status.recovery.iter().for_each(|recovery| self.recovery(&labels, recovery));
         status.collector.iter().for_each(|collector| self.collector(&labels, collector));
         if status.retries_paused || pipeline.spec.breaker_mode().is_some() {
@@ -263,6 +273,11 @@ impl Families {
                 "redrive_dead_letter_survey_timestamp_seconds",
                 "Time of the last scan",
                 Some(seconds(&survey.surveyed)),
+            ),
+            (
+                "redrive_dead_letter_survey_partial",
+                "Whether the last scan has read only a part of the dead letters",
+                Some(flag(survey.incomplete.is_some())),
             ),
             (
                 "redrive_dead_letter_oldest_timestamp_seconds",

@@ -26,8 +26,9 @@ use crate::resources::{
     RetryPipeline, RetryPipelineStatus, Settings,
 };
 
-/// Keys of the status that replays, surveys and recovery write, and that must not be overwritten.
-const OF_OTHERS: [&str; 5] = ["replays", "earlierReplays", "earlierUnapproved", "deadLetters", "recovery"];
+/// Keys of the status that other tasks write, and that must not be overwritten.
+const OF_OTHERS: [&str; 6] =
+    ["replays", "earlierReplays", "earlierUnapproved", "deadLetters", "recentErrors", "recovery"];
 
 /// The maximum number of queues that a status lists.
 const MAX_QUEUES: usize = 112;

@@ -105,9 +105,14 @@ pub(super) fn status(
     };
     let with_since = |cause: CauseCount| {
         let known = last.iter().flat_map(|last| &last.causes).find(|known| known.id == cause.id);
-        let first_seen =
-            || known.and_then(|known| known.since.clone()).unwrap_or_else(|| empty.surveyed.clone());
-        CauseCount { since: Some(cause.since.clone().unwrap_or_else(first_seen)), ..cause }
+        let known = known.and_then(|known| known.since.clone());
+        // The first dead letter of a sample is newer at each read, which would make its cause look new.
+        let since = if coverage.skips_oldest() {
+            known.or(cause.since.clone())
+        } else {
+            cause.since.clone().or(known)
+        };
+        CauseCount { since: Some(since.unwrap_or_else(|| empty.surveyed.clone())), ..cause }
     };
     let causes: Vec<_> =
         histogram.causes.iter().take(MAX_LISTED).map(CauseCount::from).map(with_since).collect();
@@ -121,7 +126,7 @@ pub(super) fn status(
         incomplete: coverage.describe_gaps(BrokerWords::COMMON).map(shortened),
         messages: i64::try_from(messages).ok(),
         work_queue_unknown: i64::try_from(unknown).ok().filter(|count| *count > 0),
-        oldest: histogram.oldest.and_then(timestamp).map(Time),
+        oldest: histogram.oldest.filter(|_| !coverage.skips_oldest()).and_then(timestamp).map(Time),
         retention: retention.filter(|millis| *millis > 0).map(resources::Duration::from_millis),
         top_cause: causes.first().map(share),
         causes,

@@ -1,7 +1,7 @@
 //! Surveys: the operator reads a DLQ whose depth has changed, and reports its causes in the pipeline's status.
 //!
-//! One task reads one queue at a time, outside the vhost workers. It reads a whole queue or none of it, because a
-//! partial read can reorder a quorum queue.
+//! One task reads one queue at a time, outside the vhost workers. It reads a quorum queue whole or not at all,
+//! because a partial read can reorder it.
 
 mod decision;
 
@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use kube::ResourceExt;
 use redrive_topology::pipeline::Pipeline;
-use serde_json::json;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -18,7 +17,7 @@ use self::decision::{SurveyResult, SurveyStep};
 use super::Context;
 use super::dlq_identity::{DlqIdentity, needs_queue};
 use super::dlq_replay::resolve;
-use super::patch_status::{patch_status, set};
+use super::patch_status::write_part;
 use super::retry_pipeline::uid;
 use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, ScanError};
 use crate::replay_worker::survey::count_causes;
@@ -154,14 +153,9 @@ async fn scan(
     })
 }
 
-/// Writes only while the spec is the one that the survey began with: an edit can turn surveys off, or name another
-/// queue. After a failure the next check repeats a removal, and the next survey writes its own result.
+/// After a failure the next check repeats a removal, and the next survey writes its own result.
 async fn write(pipeline: &RetryPipeline, survey: Option<DeadLetterSurvey>, context: &Context) {
-    let removal = || json!({"op": "remove", "path": "/status/deadLetters"});
-    let step = survey.map_or_else(removal, |survey| set("deadLetters", &json!(survey)));
-    let same_spec =
-        json!({"op": "test", "path": "/metadata/generation", "value": pipeline.metadata.generation});
-    if let Err(error) = patch_status(&context.client, pipeline, true, vec![same_spec, step], true).await {
+    if let Err(error) = write_part(&context.client, pipeline, "deadLetters", survey).await {
         tracing::info!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the scan can't be recorded");
     }
 }

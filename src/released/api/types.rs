@@ -257,6 +257,7 @@ frozen_struct! {
         replay_policy: Option<ReplayPolicy>,
         recovery: Option<Recovery>,
     }
+    added { recent_errors }
 }
 
 frozen_struct! {
@@ -334,6 +335,7 @@ frozen_struct! {
     frozen {
         recovery: Option<RecoveryStatus>,
     }
+    added { recent_errors }
 }
 
 frozen_struct! {

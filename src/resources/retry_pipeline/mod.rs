@@ -12,6 +12,7 @@ mod missing_settings;
 mod nats;
 mod nats_rules;
 mod preset;
+mod recent_errors;
 mod recovery;
 mod replay_policy;
 mod retry;
@@ -33,6 +34,7 @@ pub use message_key::*;
 pub(crate) use missing_settings::{MissingSettings, PolicyNeed};
 pub use nats::{CollectorStatus, NatsBroker};
 pub use preset::ReplayPreset;
+pub(crate) use recent_errors::{RecentCause, RecentErrors};
 pub use recovery::*;
 use redrive_replay::framework::FrameworkTable;
 use redrive_topology::read_safety::ReaderOptions;
@@ -45,7 +47,7 @@ pub use sqs::SqsBroker;
 pub use status::*;
 pub use survey::*;
 
-use super::conditions::PipelineCondition;
+use super::conditions::{PipelineCondition, PipelineReason};
 use super::{is_false, rules, schema};
 
 /// A retry pipeline: a work queue, its retries and its dead-letter queue.
@@ -115,6 +117,12 @@ pub(crate) struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub framework_headers: Option<FrameworkHeaders>,
 
+    /// Keeps the last 200 errors that consumers report in the queue "{queue}.redrive.errors", so that the cause is known
+    /// while messages are still retrying. Print the consumers' code again with redrive client. Default false. Only on
+    /// RabbitMQ.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub recent_errors: bool,
+
     /// The value by which your team knows a message, such as {body: /orderId}. Lists and small plans show it, and a
     /// search for orderId=4711 matches it exactly. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -183,6 +191,18 @@ impl RetryPipeline {
             ready.status == "True" && ready.observed_generation == self.metadata.generation
         }) && !self.spec.suspend
             && self.metadata.deletion_timestamp.is_none()
+    }
+
+    /// What consumers do wrong, if their messages fail without reaching a retry queue or the DLQ.
+    pub(crate) fn failure_loop(&self) -> Option<&'static str> {
+        let mut conditions = self.status.iter().flat_map(|status| &status.conditions);
+        let health =
+            conditions.find(|condition| condition.type_ == PipelineCondition::ConsumersHealthy.as_str())?;
+        let loops = [
+            (PipelineReason::Requeueing, "consumers requeue failed messages in a loop"),
+            (PipelineReason::Crashing, "consumers crash while they hold messages"),
+        ];
+        loops.into_iter().find_map(|(reason, text)| (reason.as_str() == health.reason).then_some(text))
     }
 
     /// The collector's streams, as the status records them.

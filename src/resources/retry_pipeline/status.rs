@@ -11,8 +11,8 @@ use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, JsonObject, Time, is_false, schema};
 use super::{
     AuditLevel, ChosenQueueType, CollectorStatus, DeadLetterOwnership, DeadLetterSurvey, DeletionPolicy,
-    Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership, RecordedLedger, RecoveryStatus, RetryMode,
-    Settings, TargetKind,
+    Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership, RecentErrors, RecordedLedger, RecoveryStatus,
+    RetryMode, Settings, TargetKind,
 };
 
 /// The status of a pipeline, written by the operator.
@@ -117,6 +117,10 @@ pub(crate) struct RetryPipelineStatus {
     /// The causes of the dead letters, from the last scan. Absent if the queue is empty or is not scanned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters: Option<DeadLetterSurvey>,
+
+    /// With spec.recentErrors: the causes of the messages that are retrying.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recent_errors: Option<RecentErrors>,
 
     /// The state of automatic recovery. Absent without spec.recovery.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -8,6 +8,7 @@ use serde_json::json;
 use super::app::{App, Release};
 use super::source::Source;
 use super::{DLQ, QUEUE, pipeline, publish, publish_with, shared_queue, until_dead_lettered, world};
+use crate::retrying::ERRORS;
 use crate::support::amqp::{Wire, header};
 use crate::support::world::World;
 
@@ -42,6 +43,18 @@ pub(super) async fn assert_causes(world: &World, name: &str) {
     }
 }
 
+/// Five messages have failed three times each. An AMQP 1.0 client sends no samples.
+pub(super) async fn assert_samples(world: &World, name: &str) {
+    let samples = Wire::open(world).await.drain(ERRORS).await;
+    assert_eq!(samples.len(), if name == "amqp10-python" { 0 } else { 15 });
+    for sample in samples {
+        let headers = sample.properties.headers().clone().unwrap();
+        assert!(headers.inner().keys().all(|key| key.as_str().starts_with("x-error-")), "{headers:?}");
+        assert!(header(&sample, "x-error-type").unwrap().ends_with("InvalidOrder"), "{headers:?}");
+        assert!(headers.contains_key("x-error-time") && sample.data.is_empty(), "{sample:?}");
+    }
+}
+
 /// The consumer rejects the message instead, so that it reaches the DLQ after its retries.
 pub(super) async fn check_missing_exchange(name: &'static str) {
     let mut world = world(&format!("{name}-no-exchange")).await;
@@ -60,13 +73,14 @@ pub(super) async fn check_missing_exchange(name: &'static str) {
 }
 
 /// RabbitMQ closes the channel of a publisher whose message has the `user_id` of another user. The pipeline has no
-/// retries, because RabbitMQ removes `expiration` at the first rejection.
+/// retries, because RabbitMQ removes `expiration` at the first rejection. It also lacks the exchange for samples,
+/// which must not affect the copies.
 pub(super) async fn check_foreign_properties(name: &'static str) {
     let mut world = world(&format!("{name}-user-id")).await;
     world.start();
     let source = json!({"ownership": "Shared", "exchange": null, "bindings": null});
     world.create_ready("orders", json!({"source": source, "retry": {"mode": "None", "delays": null}})).await;
-    let app = App::start(&world, &Source::with_printed_code(name, &shared_queue()), Release::Broken);
+    let app = App::start(&world, &Source::with_sampling_code(name, &shared_queue()), Release::Broken);
     // Only Symfony's own publisher writes its message format.
     if name == "symfony" {
         app.publish();

@@ -16,11 +16,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use app::{App, Release};
-use causes::{assert_causes, check_foreign_properties, check_missing_exchange};
+use causes::{assert_causes, assert_samples, check_foreign_properties, check_missing_exchange};
 use rstest::rstest;
 use serde_json::{Value, json};
 use source::Source;
 
+use crate::retrying::until_errors_are_declared;
 use crate::support::world::{World, condition, describe, merge, message};
 use crate::support::{eventually, eventually_within};
 
@@ -256,12 +257,14 @@ async fn check_managed_queue(name: &'static str) {
         "queue": {"name": QUEUE}, "exchange": {"name": "orders", "type": "topic"},
         "bindings": [{"exchange": "orders", "routingKey": "#"}],
     });
-    world.create_ready("orders", json!({"source": source})).await;
-    let app = App::start(&world, &Source::with_printed_code(name, &source), Release::Broken);
+    world.create_ready("orders", json!({"source": source, "recentErrors": true})).await;
+    until_errors_are_declared(&world).await;
+    let app = App::start(&world, &Source::with_sampling_code(name, &source), Release::Broken);
     publish(&world, &app, name).await;
     until_dead_lettered(&world, &app, 3).await;
     app.stop();
     assert_causes(&world, name).await;
+    assert_samples(&world, name).await;
     world.leave().await;
 }
 

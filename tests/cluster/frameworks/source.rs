@@ -26,6 +26,13 @@ impl Source {
         Self::with_parts(name, &print_code(name, source, &[]), |_| true)
     }
 
+    /// As [`Self::with_printed_code`], for a pipeline with `recentErrors`.
+    pub(super) fn with_sampling_code(name: &'static str, source: &Value) -> Self {
+        Self::with_parts(name, &print_for(name, json!({"source": source, "recentErrors": true}), &[]), |_| {
+            true
+        })
+    }
+
     /// With all that `redrive client --without-cause` prints.
     pub(super) fn with_rejecting_code(name: &'static str, source: &Value) -> Self {
         Self::with_parts(name, &print_code(name, source, &["--without-cause"]), |_| true)
@@ -112,9 +119,14 @@ fn read_files(root: &Path, below: &Path, files: &mut BTreeMap<PathBuf, String>) 
 }
 
 fn print_code(name: &str, source: &Value, flags: &[&str]) -> String {
+    print_for(name, json!({"source": source}), flags)
+}
+
+fn print_for(name: &str, mut spec: Value, flags: &[&str]) -> String {
+    spec["broker"] = json!({"secretRef": {"name": "rabbit"}});
     let manifest = json!({
         "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline", "metadata": {"name": "orders"},
-        "spec": {"broker": {"secretRef": {"name": "rabbit"}}, "source": source},
+        "spec": spec,
     });
     let mut command = redrive(&["client", "orders", "-f", "-", "--for", name]);
     command.args(flags);

@@ -25,6 +25,11 @@ pub enum CoverageGap {
     ExpiredOrTaken(u64),
     /// Messages beyond the scan limit; `None` for a stream, which has no count.
     BeyondScanLimit(Option<u64>),
+    /// The queue is large, so only its newest or its oldest messages were read.
+    Sample {
+        unread: u64,
+        is_newest: bool,
+    },
     /// Other clients consume from the queue, and the number of their messages is unknown.
     OtherConsumers,
     /// The broker has not reported the unacknowledged messages.
@@ -216,6 +221,11 @@ impl ReadCoverage {
         remaining.filter_map(|gap| gap.messages()).sum()
     }
 
+    /// Whether the read has skipped the oldest messages.
+    pub fn skips_oldest(&self) -> bool {
+        self.gaps().iter().any(|gap| matches!(gap, CoverageGap::Sample { is_newest: true, .. }))
+    }
+
     pub fn has_reached_scan_limit(&self) -> bool {
         self.gaps().iter().any(|gap| matches!(gap, CoverageGap::BeyondScanLimit(_)))
     }
@@ -232,7 +242,9 @@ impl CoverageGap {
     /// The number of missed messages, if it is known.
     pub fn messages(self) -> Option<u64> {
         match self {
-            Self::Held(count) | Self::ExpiredOrTaken(count) => Some(count),
+            Self::Held(count) | Self::ExpiredOrTaken(count) | Self::Sample { unread: count, .. } => {
+                Some(count)
+            }
             Self::BeyondScanLimit(count) | Self::Uncollected(count) => count,
             Self::Leased(gap) => gap.messages(),
             Self::OtherConsumers | Self::HeldNotReported | Self::OpenTransaction => None,
@@ -254,6 +266,11 @@ impl CoverageGap {
                     "{subject}: the broker expired {pronoun}, or another client took {pronoun} during the read"
                 )
             }
+            Self::Sample { is_newest, .. } => format!(
+                "the causes are a sample of the {} {}: redrive inspect reads all",
+                if is_newest { "newest" } else { "oldest" },
+                words.messages
+            ),
             Self::BeyondScanLimit(_) => format!("{subject}: {}", names.scan_limit_remedy()),
             Self::OtherConsumers => format!(
                 "{subject}, because other clients consume from the {} and can hold them unacknowledged: stop \

@@ -48,6 +48,8 @@ pub struct MessageStory {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum StoryState {
     Waiting,
+    /// It waits in a retry queue.
+    Retrying,
     Replayed,
     SetAside,
     Discarded,
@@ -138,6 +140,9 @@ impl MessageStory {
         };
         match self.state {
             StoryState::Waiting => format!("waits in {}", self.queues.join(" and ")),
+            StoryState::Retrying => {
+                format!("is retrying: it waits in {} for its next attempt", self.queues.join(" and "))
+            }
             StoryState::Replayed if self.is_incomplete => as_last_known("replayed"),
             StoryState::SetAside if self.is_incomplete => as_last_known("set aside"),
             StoryState::Discarded if self.is_incomplete => as_last_known("discarded"),

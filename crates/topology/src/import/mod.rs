@@ -367,7 +367,7 @@ impl ImportState<'_> {
             }
         }
         for name in self.input.observed.queues.keys() {
-            if self.taken.described.contains(name) || !wanted(name) || crate::names::is_originals_queue(name)
+            if self.taken.described.contains(name) || !wanted(name) || crate::names::is_auxiliary_queue(name)
             {
                 continue;
             }

@@ -8,7 +8,7 @@ use super::targets::DeadLetterTargets;
 use super::{DeadLetterRoute, RouteInput, integer, ttl_argument};
 use crate::effective::Subject;
 use crate::names;
-use crate::names::is_originals_queue;
+use crate::names::is_auxiliary_queue;
 use crate::observed::{Observed, ObservedQueue};
 
 /// The dead-letter routes of all queues without an ownership marker.
@@ -79,7 +79,7 @@ impl<'a> QueueGraph<'a> {
 
     pub(crate) fn unmarked(&self) -> impl Iterator<Item = (&'a str, &'a ObservedQueue)> {
         let queues = self.observed.queues.iter().map(|(name, queue)| (name.as_str(), queue));
-        queues.filter(|(name, _)| !self.marked.contains(name) && !is_originals_queue(name))
+        queues.filter(|(name, _)| !self.marked.contains(name) && !is_auxiliary_queue(name))
     }
 
     /// Removes the delay queues of client libraries from the routes: they serve any work queue, and are not retry

@@ -17,6 +17,7 @@ pub(crate) mod queue_read;
 mod read_check;
 mod reader;
 mod recent_acks;
+pub(super) mod recent_errors;
 mod replay_exchange;
 mod replayed_queue;
 pub(crate) mod scanner;

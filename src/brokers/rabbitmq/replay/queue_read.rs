@@ -15,7 +15,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use lapin::Channel;
 use lapin::message::Delivery;
-use lapin::options::{BasicCancelOptions, BasicQosOptions};
+use lapin::options::{BasicCancelOptions, BasicNackOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use redrive_replay::inspection::coverage::ReadCounts;
 use tokio::time::{Instant, timeout};
@@ -152,6 +152,33 @@ impl QueueRead<'_> {
             missing_after_requeue: expected.saturating_sub(ready.into()).max(pushed_out),
             ..counts
         })
+    }
+
+    /// Takes at most `limit` messages in one portion, and requeues them immediately. With `nacks`, the requeue does not
+    /// count as a failed delivery. Returns the number of messages that were ready.
+    pub(super) async fn peek(&self, nacks: bool, sink: &mut impl MessageSink) -> Result<u64, ScanError> {
+        let ready = u64::from(self.ready().await?);
+        if ready.min(self.limit) == 0 {
+            return Ok(ready);
+        }
+        // Messages can expire after the count.
+        let emptied = async {
+            while self.ready().await? > 0 {
+                tokio::time::sleep(TRANSIT_TIME).await;
+            }
+            tokio::time::sleep(TRANSIT_TIME).await;
+            Ok(())
+        };
+        let mut held = Vec::new();
+        let HeldChannel { channel, messages, .. } =
+            self.portion(&mut held, ready.min(self.limit), emptied, sink).await?;
+        if nacks && *messages > 0 {
+            // The delivery tags of a new channel count from 1.
+            let all = BasicNackOptions { multiple: true, requeue: true };
+            self.with_timeout(channel.basic_nack(*messages, all)).await?;
+        }
+        self.with_timeout(channel.close(200, "OK".into())).await?;
+        Ok(ready)
     }
 
     async fn read(

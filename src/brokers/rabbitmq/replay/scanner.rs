@@ -28,8 +28,8 @@ use super::read_check::HighestDeliveryCount;
 use super::replayed_queue::ReplayedQueue;
 use super::surroundings::surroundings_of;
 use crate::brokers::interface::{
-    BrokerError, DeadLetterQueue, OpenOptions, PlanCheck, QueueState, QueueSurroundings, ReadResult,
-    ScanError, ScanSink,
+    BrokerError, DeadLetterQueue, MAX_PEEK_BYTES, MAX_PEEK_MESSAGES, OpenOptions, PeekedMessages, PlanCheck,
+    QueueState, QueueSurroundings, ReadResult, ScanError, ScanSink,
 };
 use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, outages, stream};
 
@@ -150,6 +150,49 @@ impl Scanner {
         Ok(ReadResult { coverage: ReadCoverage::of_stream(counts.read, limit), counts })
     }
 
+    fn to_read<'a>(&'a self, kind: QueueKind, limit: u64, stop: &'a CancellationToken) -> QueueRead<'a> {
+        let ReplayedQueue { endpoint, vhost, queue, .. } = &self.from;
+        QueueRead {
+            connection: &self.connection,
+            endpoint,
+            vhost,
+            queue,
+            limit,
+            consumer_timeout: (kind == QueueKind::Quorum && self.broker.has_timeout_per_consumer())
+                .then_some(CONSUMER_TIMEOUT),
+            appends_requeued: kind != QueueKind::Classic,
+            stop,
+        }
+    }
+
+    /// A quorum queue expires only its first message, so a changed order would delay retries. It is read whole or not at all.
+    ///
+    /// From 4.3 on, a closed channel counts as a failed delivery, and the work queue inherits that count. A nack does not
+    /// count. Before 4.3, the count restarts in each queue, but a nack can move a message to the end of a quorum queue.
+    async fn peek_queue(&self) -> Result<PeekedMessages, ScanError> {
+        let kind = self.readable_kind()?;
+        let ready = self.queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
+        let bytes = self.size().await?.unwrap_or_default().unsigned_abs();
+        let fitting = (MAX_PEEK_BYTES / (bytes / ready.max(1)).max(1)).min(MAX_PEEK_MESSAGES);
+        let limit = match kind {
+            QueueKind::Classic => fitting,
+            // With room for the messages that have arrived since the count.
+            QueueKind::Quorum if ready <= fitting => 2 * MAX_PEEK_MESSAGES,
+            _ => {
+                return Err(ScanError::Unsafe(format!(
+                    "a read of more than {MAX_PEEK_MESSAGES} messages or {} MiB would delay their retries",
+                    MAX_PEEK_BYTES >> 20
+                )));
+            }
+        };
+        let nacks = kind == QueueKind::Classic || self.broker.counts_deliveries_across_queues();
+        let mut messages = Vec::new();
+        let stop = CancellationToken::new();
+        let ready =
+            self.to_read(kind, limit, &stop).peek(nacks, &mut |message| messages.push(message)).await?;
+        Ok(PeekedMessages { messages, has_more: ready > limit })
+    }
+
     async fn read_queue(
         &self,
         kind: QueueKind,
@@ -157,20 +200,8 @@ impl Scanner {
         stop: &CancellationToken,
         sink: &mut CountingSink<'_>,
     ) -> Result<ReadResult, ScanError> {
-        let ReplayedQueue { endpoint, vhost, queue, .. } = &self.from;
-        let others = self.preflight().other_clients(queue, kind).await?;
-        let is_quorum = kind == QueueKind::Quorum;
-        let read = QueueRead {
-            connection: &self.connection,
-            endpoint,
-            vhost,
-            queue,
-            limit,
-            consumer_timeout: (is_quorum && self.broker.has_timeout_per_consumer())
-                .then_some(CONSUMER_TIMEOUT),
-            appends_requeued: kind != QueueKind::Classic,
-            stop,
-        };
+        let others = self.preflight().other_clients(&self.from.queue, kind).await?;
+        let read = self.to_read(kind, limit, stop);
         // A limit in bytes permits any number of messages.
         let max_length = self.read_facts.max_length.or(self.read_facts.max_bytes.map(|_| i64::MAX));
         let max_length = max_length.map(|limit| u32::try_from(limit).unwrap_or(u32::MAX));
@@ -266,6 +297,14 @@ impl DeadLetterQueue for Scanner {
             self.check_safety()?;
             Ok(result)
         })
+    }
+
+    fn permits_partial_read(&self) -> bool {
+        self.queue.as_ref().is_some_and(|queue| queue.kind == QueueKind::Classic)
+    }
+
+    fn peek(&self) -> BoxFuture<'_, Result<PeekedMessages, ScanError>> {
+        Box::pin(self.peek_queue())
     }
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {

@@ -24,6 +24,7 @@
 [cause]   properties = metadata.to_hash.merge(headers: headers, expiration: nil, user_id: nil, timestamp: metadata.timestamp&.to_i)
 [routed]   returned = false # The copy is returned unless this was the last attempt.
 [direct]   returned = false # The copy is returned if the queue is missing.
+[sample]   send_sample(conn, headers)
 [cause]   publisher = conn.create_channel
 [cause]   publisher.confirm_select
 [routed]   # Bunny finds the exchange of a returned message by its binary name.
@@ -38,6 +39,18 @@
 [cause] ensure
 [cause]   publisher.close if publisher&.open?
 [cause] end
+[sample] # Sends the error without the message. A lost sample does no harm.
+[sample] def send_sample(conn, headers)
+[sample]   publisher = conn.create_channel
+[sample]   exchange = publisher.fanout("{errors exchange}".b, passive: true)
+[sample]   publisher.confirm_select
+[sample]   exchange.publish('', headers: headers.select { |name, _| name.start_with?('x-error-') })
+[sample]   publisher.wait_for_confirms
+[sample] rescue StandardError
+[sample]   nil
+[sample] ensure
+[sample]   publisher.close if publisher&.open?
+[sample] end
 [cause] # Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
 [cause] def format_chain(error)
 [cause]   chain = Enumerator.produce(error) { |link| link&.cause }.take(1000).compact.uniq

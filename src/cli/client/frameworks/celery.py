@@ -27,6 +27,7 @@ app.conf.task_acks_on_failure_or_timeout = False
 [cause]         headers.pop("compression", None)  # kombu has decompressed the body.
 [cause]         changes = {"application_headers": headers, "delivery_mode": 2, "expiration": None, "user_id": None}
 [cause]         copy = amqp.Message(message.body, **(message.properties | changes))
+[sample]         send_sample(connection, headers)
 [cause]         with connection.clone() as publisher:
 [cause]             publisher.channel().basic_publish_confirm(
 [routed]                 copy, "{failure exchange}", message.delivery_info["routing_key"], mandatory=True, timeout=10)
@@ -37,6 +38,15 @@ app.conf.task_acks_on_failure_or_timeout = False
 [direct]         if getattr(failure, "reply_code", None) != 312:  # NO_ROUTE: the queue is missing.
 [cause]             logging.exception("cannot report the failure")
 [cause]         return False
+[sample] def send_sample(connection, headers):
+[sample]     """Sends the error without the message. A lost sample does no harm."""
+[sample]     error = {name: value for name, value in headers.items() if name.startswith("x-error-")}
+[sample]     try:
+[sample]         with connection.clone() as publisher:
+[sample]             sample = amqp.Message(b"", application_headers=error)
+[sample]             publisher.channel().basic_publish_confirm(sample, "{errors exchange}", "", timeout=2)
+[sample]     except Exception:
+[sample]         logging.debug("cannot send the sample", exc_info=True)
 [cause] def shorten_chain(stack):
 [cause]     """Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters."""
 [cause]     parts = re.split(r"(\n\n(?:The above exception|During handling of) .{1,60}:\n\n)", stack)

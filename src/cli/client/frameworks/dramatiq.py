@@ -28,6 +28,7 @@ broker._declare_queue = lambda name: (
 [cause]         properties.expiration = properties.user_id = None
 [cause]         properties.delivery_mode = 2
 [cause]         with pika.BlockingConnection(parameters) as connection, connection.channel() as publisher:
+[sample]             send_sample(connection, properties.headers)
 [cause]             publisher.confirm_delivery()
 [routed]             publisher.basic_publish("{failure exchange}", method.routing_key, body, properties, mandatory=True)
 [direct]             publisher.basic_publish("", "{dlq in code}", body, properties, mandatory=True)
@@ -38,6 +39,14 @@ broker._declare_queue = lambda name: (
 [cause]     except Exception:
 [cause]         logging.exception("cannot report the failure")
 [cause]     return False
+[sample] def send_sample(connection, headers):
+[sample]     """Sends the error without the message. A lost sample does no harm."""
+[sample]     error = {name: value for name, value in headers.items() if name.startswith("x-error-")}
+[sample]     try:
+[sample]         with connection.channel() as publisher:
+[sample]             publisher.basic_publish("{errors exchange}", "", b"", pika.BasicProperties(headers=error))
+[sample]     except Exception:
+[sample]         logging.debug("cannot send the sample", exc_info=True)
 [cause] def shorten_chain(stack):
 [cause]     """Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters."""
 [cause]     parts = re.split(r"(\n\n(?:The above exception|During handling of) .{1,60}:\n\n)", stack)

@@ -28,6 +28,7 @@ from faststream.rabbit import QueueType, RabbitBroker, RabbitQueue
 [cause]         }
 [cause]         message.expiration = message.user_id = None
 [cause]         message.delivery_mode = aio_pika.DeliveryMode.PERSISTENT
+[sample]         await send_sample(connection, message.headers)
 [cause]         async with connection.channel(on_return_raises=True) as publisher:
 [routed]             exchange = await publisher.get_exchange("{failure exchange}", ensure=False)
 [direct]             exchange = publisher.default_exchange
@@ -40,6 +41,15 @@ from faststream.rabbit import QueueType, RabbitBroker, RabbitQueue
 [cause]     except Exception:
 [cause]         logging.exception("cannot report the failure")
 [cause]     return False
+[sample] async def send_sample(connection, headers):
+[sample]     """Sends the error without the message. A lost sample does no harm."""
+[sample]     error = {name: value for name, value in headers.items() if name.startswith("x-error-")}
+[sample]     try:
+[sample]         async with connection.channel() as publisher:
+[sample]             exchange = await publisher.get_exchange("{errors exchange}", ensure=False)
+[sample]             await exchange.publish(aio_pika.Message(b"", headers=error), "", mandatory=False, timeout=2)
+[sample]     except Exception:
+[sample]         logging.debug("cannot send the sample", exc_info=True)
 [cause] def shorten_chain(stack):
 [cause]     """Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters."""
 [cause]     parts = re.split(r"(\n\n(?:The above exception|During handling of) .{1,60}:\n\n)", stack)

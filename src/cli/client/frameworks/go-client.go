@@ -32,6 +32,15 @@
 [direct] 	headers["x-original-routingKey"] = d.RoutingKey
 [direct] 	delete(headers, "CC")
 [cause] 	headers["x-error-time"] = time.Now().Unix()
+[sample] 	// A sample has only the error, and a lost one does no harm.
+[sample] 	if sampler, err := conn.Channel(); err == nil {
+[sample] 		sample := amqp.Table{}
+[sample] 		for _, name := range []string{"x-error-type", "x-error-message", "x-error-time"} {
+[sample] 			sample[name] = headers[name]
+[sample] 		}
+[sample] 		_ = sampler.Publish("{errors exchange}", "", false, false, amqp.Publishing{Headers: sample})
+[sample] 		_ = sampler.Close()
+[sample] 	}
 [cause] 	publisher, err := conn.Channel()
 [cause] 	if err != nil {
 [cause] 		return false

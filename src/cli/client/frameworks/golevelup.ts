@@ -30,6 +30,7 @@ errorHandler: (channel, message) => channel.nack(message, false, false),
 [cause]     const options = { ...message.properties, ...changes };
 [routed]     let returned = false; // The copy is returned unless this was the last attempt.
 [direct]     let returned = false; // The copy is returned if the queue is missing.
+[sample]     await sendSample(connection, headers);
 [cause]     publisher = await connection.createConfirmChannel();
 [cause]     publisher.on('return', () => { returned = true; }).on('error', console.error);
 [routed]     publisher.publish("{failure exchange}", message.fields.routingKey, message.content, options);
@@ -43,6 +44,15 @@ errorHandler: (channel, message) => channel.nack(message, false, false),
 [cause]     await publisher?.close().catch(() => {});
 [cause]   }
 [cause] }
+[sample] // Sends the error without the message. A lost sample does no harm.
+[sample] async function sendSample(connection: any, all: any) {
+[sample]   const headers = Object.fromEntries(Object.entries(all).filter(([name]) => name.startsWith('x-error-')));
+[sample]   try {
+[sample]     const publisher = await connection.createConfirmChannel();
+[sample]     publisher.on('error', () => {}).publish("{errors exchange}", '', Buffer.alloc(0), { headers });
+[sample]     await publisher.waitForConfirms().finally(() => publisher.close());
+[sample]   } catch {}
+[sample] }
 [cause] // Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
 [cause] function formatChain(error: any) {
 [cause]   const chain: any[] = [];

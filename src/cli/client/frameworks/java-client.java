@@ -26,6 +26,7 @@ try {
 [direct]     headers.remove("CC");
 [cause]     headers.put("x-error-time", System.currentTimeMillis());
 [cause]     var properties = delivery.getProperties().builder().headers(headers).deliveryMode(2).expiration(null).userId(null);
+[sample]     sendSample(connection, headers);
 [cause]     try (var publisher = connection.createChannel()) {
 [routed]         var returned = new AtomicBoolean(); // The copy is mandatory, so it is returned unless this was the last attempt.
 [direct]         var returned = new AtomicBoolean(); // The copy is mandatory, so it is returned if the queue is missing.
@@ -40,6 +41,17 @@ try {
 [cause]         return false;
 [cause]     }
 [cause] }
+[sample] /** Sends the error without the message. A lost sample does no harm. */
+[sample] static void sendSample(Connection connection, Map<String, Object> headers) {
+[sample]     var error = new HashMap<>(headers);
+[sample]     error.keySet().removeIf(name -> !name.startsWith("x-error-"));
+[sample]     var properties = new com.rabbitmq.client.AMQP.BasicProperties.Builder().headers(error).build();
+[sample]     try (var publisher = connection.createChannel()) {
+[sample]         publisher.basicPublish("{errors exchange}", "", properties, new byte[0]);
+[sample]     } catch (Exception failure) {
+[sample]         System.getLogger("redrive").log(System.Logger.Level.DEBUG, "cannot send the sample", failure);
+[sample]     }
+[sample] }
 [cause] /** Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters. */
 [cause] static String formatChain(Throwable error) {
 [cause]     var chain = new ArrayList<Throwable>();

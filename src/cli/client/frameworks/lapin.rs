@@ -29,6 +29,14 @@
 [direct]     headers.insert("x-original-routingKey".into(), LongString(delivery.routing_key.as_str().into()));
 [direct]     headers.insert("CC".into(), lapin::types::AMQPValue::FieldArray(Default::default()));
 [cause]     headers.insert("x-error-time".into(), LongLongInt(now.as_secs() as i64));
+[sample]     // A sample has only the error, and a lost one does no harm.
+[sample]     let error = headers.inner().iter().filter(|(name, _)| name.as_str().starts_with("x-error-"));
+[sample]     let error: std::collections::BTreeMap<_, _> = error.map(|(name, value)| (name.clone(), value.clone())).collect();
+[sample]     if let Ok(sampler) = conn.create_channel().await {
+[sample]         let sample = lapin::BasicProperties::default().with_headers(error.into());
+[sample]         let _ = sampler.basic_publish("{errors exchange}".into(), "".into(), Default::default(), &[], sample).await;
+[sample]         let _ = sampler.close(200, "OK".into()).await;
+[sample]     }
 [cause]     // lapin can't remove user_id and expiration, so the other properties are copied.
 [cause]     let mut new = lapin::BasicProperties::default().with_headers(headers).with_delivery_mode(2);
 [cause]     if let Some(value) = old.content_type() { new = new.with_content_type(value.clone()); }

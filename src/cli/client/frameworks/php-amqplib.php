@@ -27,6 +27,7 @@ try {
 [cause]         $properties = ['application_headers' => $headers, 'delivery_mode' => 2] + $msg->get_properties();
 [cause]         unset($properties['expiration'], $properties['user_id']);
 [cause]         $copy = new \PhpAmqpLib\Message\AMQPMessage($msg->getBody(), $properties);
+[sample]         sendSample($msg->getChannel()->getConnection(), $headers->getNativeData());
 [cause]         $accepted = true;
 [cause]         $refuse = function () use (&$accepted) { $accepted = false; };
 [cause]         $publisher = $msg->getChannel()->getConnection()->channel();
@@ -45,6 +46,20 @@ try {
 [cause]         ($publisher ?? null)?->close();
 [cause]     }
 [cause] }
+[sample] // Sends the error without the message. A lost sample does no harm.
+[sample] function sendSample(\PhpAmqpLib\Connection\AbstractConnection $connection, array $headers): void
+[sample] {
+[sample]     $error = array_filter($headers, fn ($name) => str_starts_with($name, 'x-error-'), ARRAY_FILTER_USE_KEY);
+[sample]     try {
+[sample]         $sample = new \PhpAmqpLib\Message\AMQPMessage('', ['application_headers' => new \PhpAmqpLib\Wire\AMQPTable($error)]);
+[sample]         $publisher = $connection->channel();
+[sample]         $publisher->confirm_select();
+[sample]         $publisher->basic_publish($sample, "{errors exchange}");
+[sample]         $publisher->wait_for_pending_acks(2);
+[sample]         $publisher->close();
+[sample]     } catch (\Throwable) {
+[sample]     }
+[sample] }
 [cause] // Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
 [cause] function formatChain(\Throwable $error): string
 [cause] {

@@ -39,6 +39,7 @@ retry_strategy: {max_retries: 0}
 [cause]             'reply_to' => $message->getReplyTo(), 'type' => $message->getType(),
 [cause]             'app_id' => $message->getAppId(), 'timestamp' => $message->getTimestamp(),
 [cause]         ], fn ($value) => !in_array($value, [null, '', 0], true));
+[sample]         $this->sendSample($headers);
 [cause]         $confirmed = $returned = false;
 [cause]         try {
 [cause]             $publisher = Connection::fromDsn($_SERVER['MESSENGER_TRANSPORT_DSN'])->channel();
@@ -57,6 +58,19 @@ retry_strategy: {max_retries: 0}
 [cause]         }
 [cause]         return $confirmed && !$returned;
 [cause]     }
+[sample]     // Sends the error without the message. A lost sample does no harm.
+[sample]     private function sendSample(array $headers): void
+[sample]     {
+[sample]         $error = array_filter($headers, fn ($name) => str_starts_with($name, 'x-error-'), ARRAY_FILTER_USE_KEY);
+[sample]         try {
+[sample]             $publisher = Connection::fromDsn($_SERVER['MESSENGER_TRANSPORT_DSN'])->channel();
+[sample]             $exchange = new \AMQPExchange($publisher);
+[sample]             $exchange->setName("{errors exchange}");
+[sample]             $exchange->publish('', '', \AMQP_NOPARAM, ['headers' => $error]);
+[sample]             $publisher->getConnection()->disconnect();
+[sample]         } catch (\Throwable) {
+[sample]         }
+[sample]     }
 [cause]     // Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
 [cause]     private function formatChain(\Throwable $error): string
 [cause]     {

@@ -1,0 +1,138 @@
+//! Keeps each pipeline's queue of recent errors declared, and reports its causes while messages are retrying.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use kube::ResourceExt;
+use redrive_replay::cause::row::CauseRow;
+use tokio::time::{Instant, interval};
+use tokio_util::sync::CancellationToken;
+
+use super::Context;
+use super::patch_status::write_part;
+use super::retry_pipeline::{fresh_endpoint, replay_endpoint, uid};
+use crate::brokers::endpoint::BrokerEndpoint;
+use crate::brokers::interface::{BrokerError, ScanError};
+use crate::replay_worker::recent_errors::read_recent_errors;
+use crate::resources::conditions::shortened;
+use crate::resources::{RecentCause, RecentErrors, RetryPipeline, Time};
+
+/// A check reads only in-memory state.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const READ_INTERVAL: Duration = Duration::from_secs(15);
+/// The queue expires an hour after its last use.
+const DECLARE_INTERVAL: Duration = Duration::from_mins(10);
+const PARALLEL_UPDATES: usize = 4;
+
+/// When the next update of a pipeline may begin, and when it must declare the queue.
+#[derive(Clone, Copy)]
+struct UpdateSchedule {
+    /// `None` during an update.
+    update: Option<Instant>,
+    declare: Instant,
+}
+
+pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
+    let mut schedules: HashMap<String, UpdateSchedule> = HashMap::new();
+    let mut updates = FuturesUnordered::new();
+    let mut checks = interval(CHECK_INTERVAL);
+    let mut due = Vec::new();
+    loop {
+        tokio::select! {
+            () = shutdown.cancelled() => return,
+            Some((uid, declare)) = updates.next() => {
+                schedules.insert(uid, UpdateSchedule { update: Some(Instant::now() + READ_INTERVAL), declare });
+            }
+            _ = checks.tick() => due = find_due(&context, &mut schedules),
+        }
+        while updates.len() < PARALLEL_UPDATES
+            && let Some(pipeline) = due.pop()
+        {
+            let Some(schedule) = schedules.get_mut(&uid(&pipeline)) else { continue };
+            schedule.update = None;
+            updates.push(Box::pin(update(pipeline, schedule.declare, &context)));
+        }
+    }
+}
+
+/// The pipeline that has waited longest comes last. Drops the schedules of pipelines that need none.
+fn find_due(context: &Context, schedules: &mut HashMap<String, UpdateSchedule>) -> Vec<Arc<RetryPipeline>> {
+    let now = Instant::now();
+    let mut earlier = std::mem::take(schedules);
+    let mut due = Vec::new();
+    for object in context.store.state() {
+        let Ok(pipeline) = &object.0 else { continue };
+        let is_reported = reported(pipeline).is_some();
+        if !pipeline.spec.recent_errors && !is_reported {
+            continue;
+        }
+        let uid = uid(pipeline);
+        let schedule = earlier.remove(&uid).unwrap_or(UpdateSchedule { update: Some(now), declare: now });
+        let has_work =
+            is_reported || schedule.declare <= now || context.queue_metrics.has_retries(&uid) == Some(true);
+        if let Some(time) = schedule.update.filter(|time| *time <= now && has_work && pipeline.is_ready()) {
+            due.push((time, pipeline.0.clone()));
+        }
+        schedules.insert(uid, schedule);
+    }
+    due.sort_by_key(|(time, _)| std::cmp::Reverse(*time));
+    due.into_iter().map(|(_, pipeline)| pipeline).collect()
+}
+
+fn reported(pipeline: &RetryPipeline) -> Option<&RecentErrors> {
+    pipeline.status.as_ref()?.recent_errors.as_ref()
+}
+
+/// Returns the pipeline's UID, and the time of the next declaration.
+async fn update(pipeline: Arc<RetryPipeline>, mut declare: Instant, context: &Context) -> (String, Instant) {
+    let next = match read(&pipeline, &mut declare, context).await {
+        Ok(causes) => Some(RecentErrors { causes, not_read: None }).filter(|all| !all.causes.is_empty()),
+        Err(ScanError::Broker(BrokerError::InUse { .. })) => reported(&pipeline).cloned(),
+        Err(error) => Some(RecentErrors { causes: Vec::new(), not_read: Some(shortened(error.to_string())) }),
+    };
+    if next.as_ref() != reported(&pipeline)
+        && let Err(error) = write_part(&context.client, &pipeline, "recentErrors", next).await
+    {
+        tracing::info!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the recent errors can't be recorded");
+    }
+    (uid(&pipeline), declare)
+}
+
+/// The pipeline's own user declares the queue, because the user for replays may declare none.
+async fn read(
+    pipeline: &RetryPipeline,
+    declare: &mut Instant,
+    context: &Context,
+) -> Result<Vec<RecentCause>, ScanError> {
+    let Some(name) = pipeline.recent_errors_queue() else { return Ok(Vec::new()) };
+    let unresolved = |error: &dyn std::error::Error| ScanError::Failed(error.to_string());
+    let guard = &context.replays.guard;
+    if *declare <= Instant::now() {
+        let endpoint = fresh_endpoint(pipeline, context).await.map_err(|error| unresolved(&error))?;
+        let broker = BrokerEndpoint::from(endpoint).client(guard.clone());
+        broker.declare_recent_errors(pipeline.spec.vhost(), &name).await?;
+        *declare = Instant::now() + DECLARE_INTERVAL;
+    }
+    if context.queue_metrics.has_retries(&uid(pipeline)) == Some(false) {
+        return Ok(Vec::new());
+    }
+    let endpoint = replay_endpoint(pipeline, context, false).await.map_err(|error| unresolved(&error))?;
+    let rows = read_recent_errors(pipeline, &*endpoint.client(guard.clone())).await;
+    if matches!(rows, Err(ScanError::Missing { .. })) {
+        *declare = Instant::now();
+    }
+    Ok(to_status(rows?))
+}
+
+/// It has no counts and a stable order, so that it changes only with the set of causes.
+fn to_status(rows: Vec<CauseRow>) -> Vec<RecentCause> {
+    let to_cause = |row: CauseRow| {
+        Some(RecentCause { since: Time(row.period.first_seen?), id: row.id, summary: row.summary })
+    };
+    let mut causes = Vec::from_iter(rows.into_iter().filter_map(to_cause));
+    causes.sort_by(|one, other| (&one.since, &one.id).cmp(&(&other.since, &other.id)));
+    causes
+}

@@ -25,6 +25,7 @@ ROWS = {
     "kafka-all": Row(kafka_rows.compare_all, "plain script", 3.5),
     # 0.9 of the shovel's speed.
     "quorum-all": Row(rabbitmq_rows.compare_all, "shovel", 1 / 0.9),
+    "kafka-outdated": Row(kafka_rows.compare_outdated, "inspect of the work topic", 1.5),
     "kafka-growth": Row(kafka_rows.compare_growth, "a tenth of the records", max_mib=128),
     "quorum-growth": Row(rabbitmq_rows.compare_growth, "a tenth of the messages", max_mib=128),
     "quorum-guard": Row(rabbitmq_rows.compare_guard, "without the guard", 1.4, max_mib=128),
@@ -35,7 +36,7 @@ ROWS = {
 def main() -> None:
     parser = argparse.ArgumentParser(prog="hack/bench cost", description=__doc__)
     parser.add_argument("--rows", nargs="+", choices=ROWS, default=list(ROWS), metavar="ROW", help="%(choices)s")
-    sizes = "default: %(default)s; twice as many in kafka-all, and ten times as many in the growth rows"
+    sizes = "default: %(default)s; twice as many in kafka-all, ten times as many in kafka-outdated and the growth rows"
     parser.add_argument("--messages", type=int, default=100_000, help=sizes)
     parser.add_argument("--runs", type=int, default=3, help="default: %(default)s")
     options = parser.parse_args()

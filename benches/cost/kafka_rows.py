@@ -1,13 +1,23 @@
 """The comparisons on Kafka."""
 
 import sys
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from benches.cost import plain_replay
-from benches.cost.commands import Redrive, select_cause
+from benches.cost.commands import WITHOUT_GUARD, Redrive, select_cause
 from benches.cost.table import Comparison
-from benches.kafka.topics import ADDRESS, DEAD_LETTER_TOPIC, PARTITIONS, WORK_TOPIC, fill, new_topic, replay_target
+from benches.kafka.topics import (
+    ADDRESS,
+    DEAD_LETTER_TOPIC,
+    PARTITIONS,
+    WORK_TOPIC,
+    fill,
+    fill_work_topic,
+    new_topic,
+    replay_target,
+)
 from benches.measurement import Measurement, measure
 
 
@@ -66,3 +76,24 @@ def replay_all(binary: str, count: int) -> Measurement:
 def compare_growth(binary: str, count: int) -> Comparison:
     small = replay_all(binary, count)
     return Comparison(10 * count, 10 * count, replay_all(binary, 10 * count), small)
+
+
+def measure_plan(redrive: Redrive, expected: str) -> Measurement:
+    command = [redrive.binary, "replay", *redrive.source_flags, *WITHOUT_GUARD, "--dry-run"]
+    with tempfile.TemporaryFile("w+") as output:
+        measurement = measure(command, output.fileno())
+        output.seek(0)
+        plan = " ".join(output.read().split())
+    if expected not in plan or "it is unknown whether" in plan:
+        sys.exit(f"the plan has not checked all records, or lacks {expected!r}: {plan}")
+    return measurement
+
+
+def compare_outdated(binary: str, count: int) -> Comparison:
+    failed, later = count // 50, 10 * count
+    with filled_topic(binary, failed) as redrive, new_topic(WORK_TOPIC):
+        outdated = fill_work_topic(failed, later)
+        work_topic = Redrive(binary, [f"--broker=kafka://{ADDRESS}", f"--queue={WORK_TOPIC}"])
+        inspection, _ = work_topic.inspect(later)
+        plan = measure_plan(redrive, f"{outdated:,} of {failed:,}")
+        return Comparison(failed, 0, plan, inspection)

@@ -3,7 +3,7 @@
 import os
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
 from confluent_kafka import Producer, TopicPartition  # type: ignore[import-not-found]
@@ -16,6 +16,8 @@ WORK_TOPIC = f"bench-{os.getpid()}"
 DEAD_LETTER_TOPIC = f"{WORK_TOPIC}-dlt"
 PARTITIONS = 12
 ERRORS = ["java.net.ConnectException", "java.sql.SQLException", "shop.StockException", "shop.PriceException"]
+
+Headers = dict[str, str | bytes]
 
 admin = AdminClient({"bootstrap.servers": ADDRESS})
 
@@ -43,23 +45,40 @@ def require_count(topic: str, expected: int) -> None:
         sys.exit(f"{topic} has {count} records instead of {expected}")
 
 
-def fill(count: int) -> None:
-    """The causes alternate within each partition."""
+def produce(topic: str, records: Iterable[tuple[int, str, Headers]]) -> None:
+    """Each record is a number, a key and headers. The number chooses its body and its partition."""
     producer = Producer({"bootstrap.servers": ADDRESS, "enable.idempotence": True})
-    for number in range(count):
-        partition = number % PARTITIONS
-        headers = {
-            "kafka_dlt-exception-fqcn": ERRORS[(number // PARTITIONS + partition) % len(ERRORS)],
-            "kafka_dlt-exception-message": f"order {number} was not reserved",
-            "kafka_dlt-original-topic": WORK_TOPIC,
-            "kafka_dlt-original-partition": partition.to_bytes(4, "big"),
-            "kafka_dlt-original-offset": (number // PARTITIONS).to_bytes(8, "big"),
-        }
-        producer.produce(DEAD_LETTER_TOPIC, body(number), f"order-{number}", partition, headers=headers)
+    for number, key, headers in records:
+        producer.produce(topic, body(number), key, number % PARTITIONS, headers=headers)
         while len(producer) > 50_000:
             producer.poll(0.01)
     producer.flush()
+
+
+def failure_headers(number: int) -> Headers:
+    """The causes alternate within each partition."""
+    partition = number % PARTITIONS
+    return {
+        "kafka_dlt-exception-fqcn": ERRORS[(number // PARTITIONS + partition) % len(ERRORS)],
+        "kafka_dlt-exception-message": f"order {number} was not reserved",
+        "kafka_dlt-original-topic": WORK_TOPIC,
+        "kafka_dlt-original-partition": partition.to_bytes(4, "big"),
+        "kafka_dlt-original-offset": (number // PARTITIONS).to_bytes(8, "big"),
+    }
+
+
+def fill(count: int) -> None:
+    produce(DEAD_LETTER_TOPIC, ((number, f"order-{number}", failure_headers(number)) for number in range(count)))
     require_count(DEAD_LETTER_TOPIC, count)
+
+
+def fill_work_topic(failed: int, later: int) -> int:
+    """The records that `fill` has failed, then later ones. Returns how many failed records have a newer one."""
+    total = failed + later
+    outdated = range(0, failed, 10)
+    produce(WORK_TOPIC, ((number, f"order-{number}", {}) for number in [*range(total - len(outdated)), *outdated]))
+    require_count(WORK_TOPIC, total)
+    return len(outdated)
 
 
 @contextmanager

@@ -3,40 +3,10 @@
 //! A writer that drops the headers of a failed record names the offset of the replayed copy as its origin. That copy is
 //! still in the work topic, with the earlier position in its headers.
 
-use std::collections::HashMap;
-
 use super::history::KeyHistory;
-use super::letter::{FailedAttempt, KeyId, LogPlace};
+use super::letter::{FailedAttempt, KeyId};
 use super::state::KeyState;
 use crate::kafka::record::{Record, RecordPosition, ReplayedCopy};
-
-/// The earlier position of each copy that was read. It has no cycle.
-#[derive(Debug, Default)]
-pub(super) struct CopyOrigins(HashMap<LogPlace, LogPlace>);
-
-impl CopyOrigins {
-    /// Returns the first position of the copy, as far as it is known.
-    pub(super) fn add(&mut self, copy: LogPlace, named: LogPlace) -> LogPlace {
-        let first = self.trace(named);
-        if first != copy {
-            self.0.insert(copy, first);
-        }
-        first
-    }
-
-    pub(super) fn trace(&self, mut place: LogPlace) -> LogPlace {
-        while let Some(earlier) = self.0.get(&place) {
-            place = *earlier;
-        }
-        place
-    }
-
-    /// Returns whether a position that was taken for a first one has turned out to be that of another copy.
-    fn shorten(&mut self) -> bool {
-        let traced = HashMap::from_iter(self.0.iter().map(|(copy, named)| (*copy, self.trace(*named))));
-        std::mem::replace(&mut self.0, traced) != self.0
-    }
-}
 
 impl KeyHistory {
     /// Gives the dead letters that name a copy their first positions. Returns whether any position has changed. The work

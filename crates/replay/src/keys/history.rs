@@ -5,7 +5,7 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use super::copies::CopyOrigins;
+use super::copy_origins::CopyOrigins;
 use super::coverage::LogCoverage;
 use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace};
 use super::letters::KeyedLetters;

@@ -12,6 +12,7 @@
 //! Memory follows the dead letters, and not the size of the work topic. Of very many, it keeps a [`sample`].
 
 mod copies;
+mod copy_origins;
 mod counts;
 mod coverage;
 mod history;

@@ -248,6 +248,21 @@ spec:
                 x-kubernetes-validations:
                 - message: set exactly one of clusterRef, kafka, nats, secretRef, sqs
                   rule: '[has(self.clusterRef), has(self.kafka), has(self.nats), has(self.secretRef), has(self.sqs)].filter(set, set).size() == 1'
+              consumerSelector:
+                description: 'The pods of the consumer, in this namespace. The status then lists their rollouts, and replays wait for them. The operator needs the chart''s value rbac.watchPods. Default: none.'
+                properties:
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                      type: string
+                    description: Labels that all these pods have, as in the selector of their Deployment, StatefulSet or Rollout.
+                    maxProperties: 8
+                    minProperties: 1
+                    type: object
+                required:
+                - matchLabels
+                type: object
               deadLetter:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
@@ -1814,6 +1829,76 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              consumers:
+                description: 'With spec.consumerSelector: the releases and the rollouts of those pods.'
+                properties:
+                  delaysReplays:
+                    description: Whether replays wait for the last rollout. They wait for at most ten minutes from its start.
+                    type: boolean
+                  releases:
+                    description: The releases that pods have now, including pending and terminating pods. Empty without a pod.
+                    items:
+                      description: The images of a pod, without injected sidecars.
+                      properties:
+                        images:
+                          description: The images of its first five containers.
+                          items:
+                            maxLength: 512
+                            type: string
+                          maxItems: 5
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - images
+                      type: object
+                    maxItems: 10
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  rollouts:
+                    description: The last ten rollouts, the oldest first.
+                    items:
+                      description: A change of the pods' images. The release that ran when the operator first saw the pods has no times.
+                      properties:
+                        finished:
+                          description: When the operator saw that no pod of another release was left. Absent if another rollout came first.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        images:
+                          description: The images of its first five containers.
+                          items:
+                            maxLength: 512
+                            type: string
+                          maxItems: 5
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        running:
+                          description: When its first container began to run.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        started:
+                          description: When its first pod was created.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                      required:
+                      - images
+                      type: object
+                    maxItems: 10
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  selector:
+                    description: The selector of the pods. If it changes, the history begins again.
+                    maxLength: 4096
+                    type: string
+                  unknown:
+                    description: Why the operator can't see the pods. The releases are then unknown.
+                    maxLength: 1024
+                    type: string
+                required:
+                - selector
+                type: object
               deadLetters:
                 description: The causes of the dead letters, from the last scan. Absent if the queue is empty or is not scanned.
                 properties:
@@ -2516,6 +2601,11 @@ spec:
                     - Waiting
                     - Replaying
                     - Blocked
+                    type: string
+                  testedRollout:
+                    description: The end of the last rollout after which recovery has tested its waiting and given-up causes.
+                    format: date-time
+                    maxLength: 64
                     type: string
                   undated:
                     description: The messages without a time of failure that were in the dead-letter queue before recovery watched it.

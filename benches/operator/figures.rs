@@ -64,6 +64,9 @@ impl Bench {
         if wants("many") {
             self.five_thousand().await?;
         }
+        if wants("pods") {
+            self.consumer_pods().await?;
+        }
         if wants("events") || wants("storm") {
             self.told(&wants).await?;
         }

@@ -9,6 +9,7 @@ mod anchor;
 mod broker;
 mod changes;
 mod cluster;
+mod consumers;
 mod deletions;
 mod figures;
 mod meter;
@@ -28,7 +29,7 @@ pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
 const USAGE: &str =
-    "figures: apply100 anchor apply1000 restart idle edit vhosts many events storm delete; none means all.
+    "figures: apply100 anchor apply1000 restart idle edit vhosts many pods events storm delete; none means all.
 restart, idle and edit need apply1000 and bring it with them.";
 
 #[tokio::main]
@@ -51,11 +52,12 @@ async fn main() -> ExitCode {
 
 /// Measures the requested figures and prints them.
 async fn measure(wanted: &[String]) -> Result<ExitCode> {
-    const KNOWN: [&str; 11] = [
+    const KNOWN: [&str; 12] = [
         "apply100",
         "apply1000",
         "vhosts",
         "many",
+        "pods",
         "restart",
         "idle",
         "edit",

@@ -68,7 +68,11 @@ impl Bench {
 
 /// Starts the operator, and waits until it has reconciled this number of pipelines. Waiting until it is idle would not
 /// work: it may wait a minute for the broker.
-async fn restart(namespace: &str, pipelines: usize, flags: &[&str]) -> Result<(Operator, Duration)> {
+pub(crate) async fn restart(
+    namespace: &str,
+    pipelines: usize,
+    flags: &[&str],
+) -> Result<(Operator, Duration)> {
     let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string();
     let client = reqwest::Client::builder().no_proxy().build()?;
     let began = Instant::now();

@@ -121,6 +121,8 @@ rbac:
   apiServerAddress: true
   # Only with `watchNamespaces`: create a ClusterRole, with which the operator reads the admission policies by name. Without it a replay that needs an approval ends as ApprovalUnverifiable.
   readPolicies: false
+  # Whether the operator may list and watch pods, wherever it manages pipelines. A pipeline's `consumerSelector` needs that. The right also shows the environment variables of those pods.
+  watchPods: false
 people:
   # Whether the chart creates the roles for users: redrive-viewer, redrive-inspector, redrive-body-reader, redrive-restorer, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.
   create: true

@@ -75,7 +75,7 @@ image_of_program() {
 }
 
 cmd_image() {
-    [ $# -eq 1 ] || die "usage: hack/dev image BINARY|LAYOUT"
+    [ $# -eq 1 ] || [ $# -eq 2 ] || die "usage: hack/dev image BINARY [NAME:TAG] | LAYOUT"
     local work
     [ -x "$1" ] || die "$1 is neither an executable file nor the directory of an OCI layout"
     ! external_kube || die "the cluster is not ours (REDRIVE_KUBECONFIG is set): load the image with its own means"
@@ -84,6 +84,10 @@ cmd_image() {
     fi
     if [ -d "$1" ]; then
         image_import "$1"
+        return
+    fi
+    if [ $# -eq 2 ]; then
+        with_state_lock image image_make "$2" "$1"
         return
     fi
     with_state_lock image image_of_program "$1"

@@ -183,6 +183,10 @@ impl InspectionCounter {
         let has_counted_all = report.coverage.is_complete() && report.later == 0 && !is_filtered;
         for cause in report.causes.iter_mut().chain(&mut report.rows) {
             cause.set_activity(&self.statistics, has_counted_all, report.time);
+            let Some(pipeline) = &self.queue.pipeline else { continue };
+            cause.after_release = pipeline.describe_release_before(cause.first_failure);
+            cause.logs_command =
+                pipeline.logs_command(cause.first_failure).filter(|_| cause.pattern.is_none());
         }
         report.hidden_headers = self.details.hidden_headers();
         report.suggested_framework_headers = self.details.header_names.suggestion.row().clone();

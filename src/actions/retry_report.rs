@@ -12,8 +12,8 @@ use super::inspect::{CauseReport, InspectRequest, InspectionCounter};
 use super::readable_queue::ReadableQueue;
 use super::retries::read_waiting;
 use crate::brokers::interface::{Broker, MessageVisitor};
+use crate::kubernetes::recent_errors::{MAX_RECENT_CAUSES, read_recent_errors};
 use crate::replay_worker::clock::epoch_millis;
-use crate::replay_worker::recent_errors::{MAX_RECENT_CAUSES, read_recent_errors};
 use crate::resources::timestamp;
 
 const MAX_NAMED: usize = 5;
@@ -37,6 +37,12 @@ pub(crate) struct RetryReport {
     pub(crate) in_common: Vec<String>,
     /// From the queue of recent errors, whose counts are those of its samples, or else from the messages.
     pub(crate) errors: Vec<CauseRow>,
+    /// How long after a release of the consumer the first error was seen, or else the first failure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) after_release: Option<String>,
+    /// Without errors: the command that prints the consumer's log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) logs_command: Option<String>,
     /// Each with its reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) not_read: Vec<String>,
@@ -53,12 +59,25 @@ impl RetryReport {
             Some(Err(error)) => report.not_read.push(format!("the recent errors ({error})")),
             _ => {}
         }
+        let first_error = report.errors.first().and_then(|row| row.period.first_seen);
+        report.after_release = pipeline.describe_release_before(first_error.or(report.since));
+        report.logs_command = pipeline.logs_command(report.since).filter(|_| report.errors.is_empty());
         report
     }
 
     pub(crate) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let errors = self.errors.iter_mut().flat_map(|row| row.text.iter_mut().chain([&mut row.summary]));
-        errors.chain(&mut self.oldest).chain(&mut self.in_common).chain(&mut self.not_read)
+        errors
+            .chain(&mut self.oldest)
+            .chain(&mut self.in_common)
+            .chain(&mut self.not_read)
+            .chain(&mut self.after_release)
+            .chain(&mut self.logs_command)
+    }
+
+    /// What [`Self::after_release`] is the time of. Messages before the oldest one can have left the retry queues.
+    pub(crate) fn release_label(&self) -> &'static str {
+        if self.errors.is_empty() { "the oldest failed" } else { "first seen" }
     }
 
     /// The oldest messages, and the number of the others.

@@ -287,6 +287,10 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "TIME", value_parser = moment, help_heading = "Time")]
     not_before: Option<Timestamp>,
 
+    /// Wait until every pod of the pipeline's consumerSelector has this image or tag, for at most 24 hours.
+    #[arg(long, value_name = "IMAGE", help_heading = "Time")]
+    after_release: Option<String>,
+
     /// Maximum duration, from the first message. Default: 1h.
     #[arg(long, value_name = "DURATION", help_heading = "Time")]
     deadline: Option<Duration>,
@@ -322,6 +326,7 @@ impl ReplayArguments {
             || self.wait
             || self.suspend
             || self.not_before.is_some()
+            || self.after_release.is_some()
             || self.output != OutputFormat::Text;
         let is_preview = self.dry_run && self.justification.is_none();
         !is_scripted && (is_preview || stdin().is_terminal() && stdout().is_terminal())

@@ -13,6 +13,7 @@ mod broker_events;
 mod claims;
 mod cluster_watch;
 mod collector_tasks;
+mod consumer_pods;
 pub(crate) mod consumer_verdicts;
 mod crds;
 mod delivery_counts;
@@ -232,13 +233,11 @@ async fn run_controllers(
             run_pipelines(watch_pipelines(apis, writer, gone, listed), due, &shutdown, context.clone());
         let replays = dlq_replay::work(parts, &shutdown, context.clone());
         let clusters = cluster_watch::run(client, &context.settings.namespaces, wake, shutdown.clone());
-        let surveys = survey::run(context.clone(), &shutdown);
-        let errors = recent_errors::run(context.clone(), &shutdown);
-        let recovery = recovery::run(context.clone(), &shutdown);
+        let tasks = run_status_tasks(&context, &shutdown);
         let listeners = listeners(broker_events, guard, &context);
         let events = broker_events::run(listeners, &context.event_sources, shutdown.clone());
         let workers = finish_replays(&shutdown, &context);
-        futures::join!(pipelines, replays, surveys, errors, recovery, clusters, connections, events, workers);
+        futures::join!(pipelines, replays, tasks, clusters, connections, events, workers);
         context.vhosts.finish().await;
         let _ = (&mut farewell).await;
     };
@@ -251,6 +250,16 @@ async fn run_controllers(
     };
     farewell.abort();
     Ok(result)
+}
+
+/// The tasks that each write their own part of a pipeline's status.
+async fn run_status_tasks(context: &Arc<Context>, shutdown: &CancellationToken) {
+    futures::join!(
+        survey::run(context.clone(), shutdown),
+        recent_errors::run(context.clone(), shutdown),
+        consumer_pods::run(context.clone(), shutdown),
+        recovery::run(context.clone(), shutdown),
+    );
 }
 
 /// The watched resources, and the dependencies of their reconciliation.

@@ -16,7 +16,7 @@ use super::patch_status::write_part;
 use super::retry_pipeline::{fresh_endpoint, replay_endpoint, uid};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{BrokerError, ScanError};
-use crate::replay_worker::recent_errors::read_recent_errors;
+use crate::kubernetes::recent_errors::read_recent_errors;
 use crate::resources::conditions::shortened;
 use crate::resources::{RecentCause, RecentErrors, RetryPipeline, Time};
 

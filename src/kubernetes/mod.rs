@@ -5,5 +5,6 @@ pub(crate) mod cluster_id;
 pub(crate) mod collector_spec;
 pub(crate) mod connection_secret;
 pub(crate) mod rabbitmq_cluster;
+pub(crate) mod recent_errors;
 pub(crate) mod refusal;
 pub(crate) mod replay;

@@ -15,7 +15,7 @@ pub use self::replay_run::ReplayRun;
 pub use self::stay_reason::StayReason;
 pub use self::types::{
     DlqReplay, DlqReplaySpec, DlqReplayStatus, FrameworkHeaders, Recovery, RecoveryStatus, ReplayPlan,
-    ReplayPolicy, ReplayProgress, ReplaySummary, RetryPipeline, RetryPipelineSpec, RetryPipelineStatus,
-    Selection, StayedMessages,
+    ReplayPolicy, ReplayProgress, ReplayRecovery, ReplaySummary, RetryPipeline, RetryPipelineSpec,
+    RetryPipelineStatus, Selection, StayedMessages,
 };
 pub use crate::resources::*;

@@ -16,7 +16,6 @@ pub(crate) mod audit;
 pub(crate) mod clock;
 pub(crate) mod keys;
 pub(crate) mod plan;
-pub(crate) mod recent_errors;
 mod report;
 mod run;
 pub(crate) mod store;

@@ -414,7 +414,7 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 21] = [
+const REPLAY_IMMUTABLE: [&str; 22] = [
     "from",
     "to",
     "select",
@@ -431,6 +431,7 @@ const REPLAY_IMMUTABLE: [&str; 21] = [
     "requestedBy",
     "requesterAccount",
     "notBefore",
+    "afterRelease",
     "planExpiresAfter",
     "deadline",
     "ttlAfterFinished",

@@ -92,6 +92,7 @@ mod replay_sums;
 mod replicas;
 mod retrying;
 mod rights;
+mod rollouts;
 mod runbooks;
 #[path = "../support/seeded.rs"]
 mod seeded;

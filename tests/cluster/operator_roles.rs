@@ -22,6 +22,11 @@ pub(crate) async fn account_with(world: &mut World, wanted: &[&str], change: imp
     let account = json!({"metadata": {"name": "redrive", "namespace": world.namespace}});
     let accounts = Api::<ServiceAccount>::namespaced(world.client.clone(), &world.namespace);
     accounts.create(&PostParams::default(), &serde_json::from_value(account).unwrap()).await.unwrap();
+    world.operators_client = Some(grant_roles(world, wanted, change).await);
+}
+
+/// Returns a client of the service account.
+pub(crate) async fn grant_roles(world: &World, wanted: &[&str], change: impl Fn(&mut ClusterRole)) -> Client {
     let (roles, bindings) =
         (Api::<ClusterRole>::all(world.client.clone()), Api::<ClusterRoleBinding>::all(world.client.clone()));
     let file = std::fs::read_to_string("admission/roles.yaml").unwrap();
@@ -46,7 +51,7 @@ pub(crate) async fn account_with(world: &mut World, wanted: &[&str], change: imp
     }
     let client = kubernetes::client_of_account(&world.client, &world.namespace, "redrive").await;
     until_granted(&client, granted).await;
-    world.operators_client = Some(client);
+    client
 }
 
 /// Waits until the API server applies these roles, which takes a moment.

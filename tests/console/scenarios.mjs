@@ -13,6 +13,7 @@ import { live } from "./live.mjs";
 import { natsPipeline } from "./nats-pipeline.mjs";
 import { notes } from "./notes.mjs";
 import { onCall, refusals } from "./on-call.mjs";
+import { rollout } from "./rollout.mjs";
 import { sqsPipeline } from "./sqs-pipeline.mjs";
 import { team } from "./team.mjs";
 import { interruptedRestore, restore } from "./restore.mjs";
@@ -363,7 +364,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, causes, direct, example, incident, interruptedRestore, kafkaPipeline, keycloak, live, markup, natsPipeline, notes, onCall, operations, outage, refusals, restore, sqsPipeline, team, triage }[scenario](...addresses);
+  await { arrivals, causes, direct, example, incident, interruptedRestore, kafkaPipeline, keycloak, live, markup, natsPipeline, notes, onCall, operations, outage, refusals, restore, rollout, sqsPipeline, team, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

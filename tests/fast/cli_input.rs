@@ -120,7 +120,7 @@ fn missing_file_and_directory_without_manifests_are_reported() {
 #[case::list("- a\n- b\n", ", document 1, line 1: is not a resource: a resource is a map\n")]
 #[case::plain_text("hello\n", ", document 1, line 1: is not a resource: a resource is a map\n")]
 #[case::no_kind("apiVersion: redrive.dev/v1alpha1\n", ", document 1: kind: is missing\n")]
-#[case::number_key(&with("  1: 2\n"), ", document 1, line 7: spec.1: is not a known field: the fields are adopt, broker, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, frameworkHeaders, mergePolicy, messageKey, owner, recovery, replayPolicy, retry, settings, source, suspend, vhost\n")]
+#[case::number_key(&with("  1: 2\n"), ", document 1, line 7: spec.1: is not a known field: the fields are adopt, broker, consumerSelector, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, frameworkHeaders, mergePolicy, messageKey, owner, recentErrors, recovery, replayPolicy, retry, settings, source, suspend, vhost\n")]
 fn unparsable_input_is_reported_with_its_location(#[case] input: &str, #[case] wanted: &str) {
     assert_eq!(errors_of(input), wanted);
 }
@@ -158,7 +158,7 @@ fn unparsable_input_is_reported_with_its_location(#[case] input: &str, #[case] w
 #[case::everything_at_once(
     &manifest("  broker: {secretRef: {name: s}}\n  source:\n    queue: {name: q, type: classic, groupSize: 3}\n    deliveryLimit: 0\n  retry: {delays: []}\n  colour: red\n"),
     concat!(
-        ", document 1, line 10: spec.colour: is not a known field: the fields are adopt, broker, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, frameworkHeaders, mergePolicy, messageKey, owner, recovery, replayPolicy, retry, settings, source, suspend, vhost\n",
+        ", document 1, line 10: spec.colour: is not a known field: the fields are adopt, broker, consumerSelector, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, frameworkHeaders, mergePolicy, messageKey, owner, recentErrors, recovery, replayPolicy, retry, settings, source, suspend, vhost\n",
         ", document 1, line 8: spec.source.deliveryLimit: 0 is too small: write 1 or more\n",
         ", document 1, line 7: spec.source.queue.groupSize: classic queues have no replicas: leave it out, or make the queue quorum\n",
         ", document 1, line 9: spec.retry.delays: has no step: give at least one delay, or use mode None\n",

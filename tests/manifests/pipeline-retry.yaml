@@ -179,3 +179,7 @@ base: pipeline
 manifest: {spec: {retry: {mode: None}, recentErrors: true}}
 refused:
   - 'spec: recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes'
+---
+case: the pods of the consumer
+base: pipeline
+manifest: {spec: {consumerSelector: {matchLabels: {app.kubernetes.io/name: orders}}}}

@@ -37,6 +37,12 @@
 {{- else }}
 {{- include "redrive.grant" (merge (dict "name" (printf "%s-operator" $name) "rules" $everything) $grant) }}
 {{- end }}
+{{- if .Values.rbac.watchPods }}
+{{- $rules := include "redrive.rules" (dict "root" . "role" "redrive-operator-pods" "about" "") }}
+{{- range .Values.watchNamespaces | uniq | default (list "") }}
+{{- include "redrive.grant" (merge (dict "name" (printf "%s-pods" $name) "namespace" . "rules" $rules) $grant) }}
+{{- end }}
+{{- end }}
 {{- if .Values.rabbitmqClusters.enabled }}
 {{- $rules := include "redrive.rules" (dict "root" . "role" "redrive-operator-clusters" "about" "") }}
 {{- $namespaces := .Values.rabbitmqClusters.namespaces | default .Values.watchNamespaces | uniq }}

@@ -49,6 +49,12 @@ pub(crate) struct CauseReport {
     #[serde(skip)]
     pub(crate) period: SeenPeriod,
     pub(crate) activity: CauseActivity,
+    /// How long after a release of the consumer it was first seen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) after_release: Option<String>,
+    /// For a cause without an error text: the command that prints the consumer's log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) logs_command: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) min_attempts: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -193,6 +199,8 @@ impl CauseReport {
             &mut self.source_queue,
             &mut self.message_type,
             &mut self.trace_url,
+            &mut self.after_release,
+            &mut self.logs_command,
         ]
         .into_iter()
         .flatten()

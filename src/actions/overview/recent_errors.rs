@@ -8,7 +8,7 @@ use redrive_replay::cause::row::{CauseRow, SeenPeriod};
 use super::cache::{AnswerCache, OverviewAttempt};
 use super::watched_broker::REQUEST_PAUSE;
 use crate::actions::port_forward::ReachedBroker;
-use crate::replay_worker::recent_errors::read_recent_errors;
+use crate::kubernetes::recent_errors::read_recent_errors;
 use crate::resources::{RecentCause, RetryPipeline};
 
 /// By the UID of the pipeline. A failed read has no rows.

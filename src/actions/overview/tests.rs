@@ -321,6 +321,26 @@ async fn messages_on_another_host_are_counted_and_not_read() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn pipeline_whose_consumers_requeue_in_a_loop_is_failing_and_comes_first() {
+    let mut incident = Incident::new(&["carts", "orders"]);
+    let conditions = &mut incident.pipelines[1].status.as_mut().unwrap().conditions;
+    crate::resources::conditions::put(
+        conditions,
+        "ConsumersHealthy",
+        "False",
+        "Requeueing",
+        String::new(),
+        None,
+    );
+
+    let overview = incident.watch(370).await;
+
+    let rows =
+        overview.pipelines.iter().map(|row| (row.pipeline.spec.source.queue.name.as_str(), row.is_failing()));
+    assert_eq!(Vec::from_iter(rows), [("orders", true), ("carts", false)]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn retrying_pipeline_comes_first_and_its_causes_end_only_with_empty_retry_queues() {
     let mut incident = Incident::new(&["carts", "orders"]);
     let orders = &mut incident.pipelines[1];

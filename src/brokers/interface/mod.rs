@@ -32,6 +32,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 pub(crate) use redrive_replay::capabilities::Capabilities;
+use redrive_replay::message::Message;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
 use redrive_topology::outage::QueueOutage;
@@ -196,6 +197,16 @@ pub(crate) trait Broker: QueueObserver {
         _queue: &'a str,
     ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
         Box::pin(async move { Ok(Some(format!("{} has no exchanges", self.capabilities().words.product))) })
+    }
+
+    /// The samples in the queue of recent errors. No check protects them, so the read waits for no statistics.
+    fn read_recent_errors<'a>(
+        &'a self,
+        _vhost: &'a str,
+        _name: &'a str,
+        _options: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Vec<Message>, ScanError>> {
+        Box::pin(async { Ok(Vec::new()) })
     }
 
     /// Declares the queue of recent errors and its exchange, which have the same name, or postpones their expiry.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
+use redrive_replay::message::Message;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
 use redrive_topology::names::is_auxiliary_queue;
@@ -164,6 +165,17 @@ impl Broker for RabbitMq {
     ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
         Box::pin(async move {
             replay::declare_replay_exchange(&self.queue(vhost, queue), self.management()?, exchange).await
+        })
+    }
+
+    fn read_recent_errors<'a>(
+        &'a self,
+        vhost: &'a str,
+        name: &'a str,
+        options: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Vec<Message>, ScanError>> {
+        Box::pin(async move {
+            replay::recent_errors::read(&self.queue(vhost, name), self.management()?, options).await
         })
     }
 

@@ -30,6 +30,9 @@ pub(super) struct OnCallReport {
     /// Why it is unknown whether the broker has the `originalsQueue`.
     #[serde(skip_serializing_if = "Option::is_none")]
     originals_queue_error: Option<String>,
+    /// What the operator can't see although the spec asks for it, each with its reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    not_observed: Vec<String>,
     has_message_key: bool,
     #[serde(skip)]
     can_edit: bool,
@@ -43,6 +46,7 @@ impl OnCallReport {
         Self {
             missing_originals_queue: None,
             originals_queue_error: None,
+            not_observed: list_unobserved(pipeline),
             has_message_key: pipeline.spec.message_key.is_some(),
             can_edit: pipeline.spec.broker.keeps_originals(),
             approved_jobs: pipeline.approved_on_call_jobs(),
@@ -70,7 +74,10 @@ impl OnCallReport {
     }
 
     pub(super) fn outcome(&self) -> CommandOutcome {
-        match self.missing_originals_queue.is_some() || self.originals_queue_error.is_some() {
+        match self.missing_originals_queue.is_some()
+            || self.originals_queue_error.is_some()
+            || !self.not_observed.is_empty()
+        {
             true => CommandOutcome::Changes,
             false => CommandOutcome::Nothing,
         }
@@ -83,6 +90,7 @@ impl OnCallReport {
         if let Some(error) = &self.originals_queue_error {
             write_finding(out, "Not checked: ", &format!("the jobs that need the originalsQueue: {error}"));
         }
+        self.not_observed.iter().for_each(|gap| write_finding(out, "Unknown: ", gap));
         if !self.has_message_key {
             write_finding(
                 out,
@@ -113,6 +121,13 @@ impl OnCallReport {
             write_finding(out, "  ", &format!("Also create {name}, which keeps the originals of edits."));
         }
     }
+}
+
+fn list_unobserved(pipeline: &RetryPipeline) -> Vec<String> {
+    let pods = pipeline.consumer_status().and_then(|status| status.why_unknown());
+    let errors = pipeline.status.as_ref().and_then(|status| status.recent_errors.as_ref()?.not_read.clone());
+    let gaps = [("the consumer's rollouts", pods), ("the recent errors", errors)];
+    gaps.into_iter().filter_map(|(what, why)| Some(clean(&format!("{what}, because {}", why?)))).collect()
 }
 
 /// One line for each pipeline that forbids a job.

@@ -163,6 +163,7 @@ fn specification(
         merge_policy: spec.merge_policy,
         replay_policy: None,
         framework_headers: None,
+        consumer_selector: None,
         recent_errors: false,
         message_key: None,
         drift_policy: None,

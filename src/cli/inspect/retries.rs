@@ -20,9 +20,12 @@ pub(super) fn describe(count: &str, report: Option<&RetryReport>, now: Timestamp
         line("error", &format!("{} ({}){}", row.error(), row.id, first_seen.unwrap_or_default()));
     }
     report.since.iter().for_each(|since| line("since", &format!("{} ({since})", describe_age(*since, now))));
+    report.after_release.iter().for_each(|text| line(report.release_label(), text));
     report.list_oldest().iter().for_each(|names| line("oldest", names));
     report.in_common.iter().for_each(|text| line("in common", text));
     report.describe_first_dead_letter(now).iter().for_each(|text| line("first dead letter", text));
     report.not_read.iter().for_each(|gap| line("not read", gap));
+    // On one line, so that it can be pasted.
+    out.extend(report.logs_command.iter().map(|command| format!("  {:<17}  {command}\n", "logs")));
     out
 }

@@ -164,8 +164,13 @@ fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observ
         0 => format!("{who} unchanged\n"),
         count => format!("{who} applied with {count} changes\n"),
     };
-    if manifest.spec.recovery.is_some() {
-        out.push_str("  spec.recovery needs the operator: without it no message is replayed\n");
+    let needs_operator = [
+        (manifest.spec.recovery.is_some(), "recovery", "no message is replayed"),
+        (manifest.spec.recent_errors, "recentErrors", "no error is kept"),
+        (manifest.spec.consumer_selector.is_some(), "consumerSelector", "no rollout is seen"),
+    ];
+    for (_, field, effect) in needs_operator.into_iter().filter(|(is_set, ..)| *is_set) {
+        let _ = writeln!(out, "  spec.{field} needs the operator: without it {effect}");
     }
     for queue in &planned.plan.draining {
         let _ = writeln!(

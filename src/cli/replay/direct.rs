@@ -45,7 +45,7 @@ use crate::resources::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, 
 const SILENT_STOP: Duration = Duration::from_secs(2);
 
 /// The flags that need a DlqReplay or a pipeline.
-const CLUSTER_ARGUMENTS: [&str; 16] = [
+const CLUSTER_ARGUMENTS: [&str; 17] = [
     "pipelines",
     "all_namespaces",
     "parallel",
@@ -55,6 +55,7 @@ const CLUSTER_ARGUMENTS: [&str; 16] = [
     "follow",
     "from",
     "not_before",
+    "after_release",
     "suspend",
     "ttl",
     "namespace",

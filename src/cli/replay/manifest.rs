@@ -10,8 +10,8 @@ use crate::actions::create::generated_name;
 use crate::cli::CommandError;
 use crate::cli::accept_loss::to_accepted_losses;
 use crate::resources::{
-    Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace, PipelineRef,
-    Ramp, ReplayFrom, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
+    AfterRelease, Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure,
+    Pace, PipelineRef, Ramp, ReplayFrom, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
 };
 
 /// The minimum length of a justification, in characters.
@@ -55,6 +55,7 @@ pub(super) fn manifest(
         requester_account: None,
         approval: None,
         not_before: arguments.not_before.map(Time),
+        after_release: arguments.after_release.clone().map(|image| AfterRelease { image, timeout: None }),
         plan_expires_after: None,
         deadline: arguments.deadline,
         suspend: arguments.suspend,

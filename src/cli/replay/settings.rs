@@ -29,6 +29,7 @@ pub(super) fn settings(spec: &DlqReplaySpec, capabilities: Capabilities) -> [(St
         ));
     }
     pace.extend(spec.not_before.as_ref().map(|time| format!("not before {}", time.0)));
+    pace.extend(spec.after_release.as_ref().map(|release| format!("after the release {}", release.image)));
     pace.push(format!("for at most {}", span(spec.time_limit())));
     [
         ("Selection".to_owned(), selection(&spec.select.clone().unwrap_or_default(), words)),

@@ -44,7 +44,8 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
         first,
         arguments.table(["NAMESPACE", "PIPELINE", "NEXT EXPIRY"], expiries),
         queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now, BrokerWords::COMMON),
-        cause_table(arguments, ["PIPELINE", "MESSAGES"], &causes, *now),
+        cause_table(arguments, ["PIPELINE", "MESSAGES"], &causes, *now)
+            + &notes(pipelines.iter().flat_map(release_notes)),
         collection_notes(arguments, overview),
         arguments.table(["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"], recoveries),
         notes(pipelines.iter().flat_map(|row| recovery_notes(&row.pipeline, *now))),
@@ -93,6 +94,25 @@ fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 8] {
         row.age.describe(now),
         pipeline_state(&row.pipeline).to_owned() + if row.is_failing() { ", failing" } else { "" },
     ]
+}
+
+/// The causes that are still failing and have begun soon after a release, and a rollout that delays replays.
+fn release_notes(row: &PipelineRow) -> Vec<String> {
+    let dead = row.causes.iter().flat_map(|list| &list.causes).filter(|line| !line.activity.has_ended());
+    let dead = Vec::from_iter(dead.map(|line| &line.row));
+    let retrying = row.recent_errors.iter().filter(|one| dead.iter().all(|known| known.id != one.id));
+    let after_release = dead.iter().copied().chain(retrying).filter_map(|cause| {
+        Some(format!(
+            "{} was first seen {}",
+            cause.id,
+            row.pipeline.describe_release_before(cause.period.first_seen)?
+        ))
+    });
+    let consumers = row.pipeline.consumer_status().filter(|status| status.delays_replays);
+    let rolling = consumers.and_then(|status| {
+        Some(format!("{} is rolling out", status.describe_rollout(status.rollouts.len().checked_sub(1)?)))
+    });
+    after_release.chain(rolling).map(|note| format!("{}: {note}.", full_name(&row.pipeline))).collect()
 }
 
 fn cause_notes(pipelines: &[PipelineRow]) -> Vec<String> {

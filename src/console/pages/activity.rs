@@ -15,6 +15,7 @@ use super::suggested_pace::SuggestedPace;
 use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
+use crate::resources::RetryPipeline;
 use crate::resources::Selection;
 
 /// The maximum number of causes that a warning names.
@@ -25,6 +26,12 @@ pub(super) const RETRYING: &str = "The cause is not known yet.";
 
 pub(super) fn new_mark(activity: CauseActivity) -> Markup {
     html! { @if activity == CauseActivity::New { " " span.activity.bad { "new" } } }
+}
+
+pub(super) fn after_release(pipeline: Option<&RetryPipeline>, period: SeenPeriod) -> Markup {
+    let first_seen = period.first_seen.filter(|_| !period.has_send_times);
+    let text = pipeline.and_then(|pipeline| pipeline.describe_release_before(first_seen));
+    html! { @if let Some(text) = text { small.release { "First seen " (text) } } }
 }
 
 pub(super) fn first_seen(period: SeenPeriod) -> Markup {

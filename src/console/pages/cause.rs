@@ -138,17 +138,24 @@ fn failures(
 ) -> Markup {
     let times = || rows.iter().filter_map(|(_, row)| row.time);
     let seen = seen_period(rows.iter().map(|(_, row)| *row));
+    let pipeline = index.queue.pipeline.as_deref();
+    let has_no_text = rows
+        .iter()
+        .all(|(_, row)| index.cause(&row.cause).is_some_and(|cause| cause.shown_pattern().is_none()));
+    let logs = pipeline.and_then(|pipeline| pipeline.logs_command(seen.first_seen)).filter(|_| has_no_text);
     html! {
+        (super::activity::after_release(pipeline, seen))
+        @if let Some(logs) = logs { div { p.muted { "The consumer's log can have the error:" } (super::parts::command(&logs)) } }
         div.figures {
             (figure(&capitalized(words.messages), number(rows.len())))
             (figure(&format!("Share of the {}", words.queue), describe_percent(percent(rows.len() as u64, index.rows.len() as u64))))
             (figure("First seen", first_seen(seen)))
             (figure("Last seen", last_seen(seen, activity)))
         }
-        @if let Some(period) = ChartPeriod::new(times(), read_until, now()) {
+        @if let Some(period) = ChartPeriod::new(times(), pipeline, read_until, now()) {
             section.card.large.failing[activity.is_failing()] {
                 div.heading { h2 { "Failures" } span.muted { "Each " (words.message) " counts at its most recent failure" } }
-                (period.failures(times()))
+                (period.failures(times(), pipeline))
                 div.heading.muted { span { (date(Some(period.start))) } (period.legend()) span { "now" } }
             }
         }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::parts::{date, number};
+use crate::resources::{ConsumerStatus, RetryPipeline, timestamp};
 
 /// The maximum number of bars in a chart of failures.
 const BARS: u64 = 40;
@@ -24,12 +25,21 @@ pub(super) struct ChartPeriod {
 
 impl ChartPeriod {
     /// Omits up to a tenth of the times if they would compress the rest into a few bars.
-    pub(super) fn new(times: impl Iterator<Item = u64>, read_until: u64, now: u64) -> Option<Self> {
+    /// Reaches back to the release that preceded them, because retries lie between a release and its dead letters.
+    pub(super) fn new(
+        times: impl Iterator<Item = u64>,
+        pipeline: Option<&RetryPipeline>,
+        read_until: u64,
+        now: u64,
+    ) -> Option<Self> {
         let mut times: Vec<u64> = times.collect();
         times.sort_unstable();
         let outliers = if times.len() > 2 { times.len().div_ceil(10) } else { 0 };
         let longest = now.saturating_sub(*times.get(outliers)?).max(60).saturating_mul(4);
         let span = times.into_iter().map(|time| now.saturating_sub(time)).find(|age| *age <= longest)?;
+        let release =
+            pipeline.zip(timestamp(now - span)).and_then(|(pipeline, first)| pipeline.release_before(first));
+        let span = release.map_or(span, |(began, _)| now.saturating_sub(began.as_second().unsigned_abs()));
         let shortest = span.div_ceil(BARS - 1);
         let bar =
             BAR_PERIODS.into_iter().find(|bar| *bar >= shortest).unwrap_or(shortest.next_multiple_of(DAY));
@@ -55,7 +65,23 @@ impl ChartPeriod {
         html! { @if self.unread_width() > 0 { span.legend { "Not read: after " (date(Some(self.read_until))) } } }
     }
 
-    pub(super) fn failures(self, times: impl Iterator<Item = u64>) -> Markup {
+    /// A line where each release of the pipeline's consumer began to run.
+    fn release_marks(self, pipeline: Option<&RetryPipeline>) -> Markup {
+        let releases = pipeline.and_then(RetryPipeline::consumer_status).map(ConsumerStatus::release_times);
+        html! { @for (time, name) in releases.unwrap_or_default() {
+            @let time = time.as_second().unsigned_abs();
+            @if let Some(offset) = time.checked_sub(self.start) {
+                @let x = (offset.saturating_mul(WIDTH) / (self.bar * BARS)).min(WIDTH);
+                line.release x1=(x) x2=(x) y1="0" y2=(HEIGHT) { title { (name) " began to run at " (date(Some(time))) } }
+            }
+        } }
+    }
+
+    pub(super) fn failures(
+        self,
+        times: impl Iterator<Item = u64>,
+        pipeline: Option<&RetryPipeline>,
+    ) -> Markup {
         let mut counts = [0_u64; BARS as usize];
         let mut earlier = 0;
         for time in times {
@@ -72,6 +98,7 @@ impl ChartPeriod {
                 @let height = (count * HEIGHT / most).max(2);
                 rect x=(bar * WIDTH / BARS) y=(HEIGHT - height) width="3" height=(height) {}
             }
+            (self.release_marks(pipeline))
         };
         let label = format!("Failures since {}", date(Some(self.start)));
         html! {
@@ -112,8 +139,8 @@ mod tests {
     use super::*;
 
     fn chart(times: &[u64], read_until: u64) -> String {
-        let period = ChartPeriod::new(times.iter().copied(), read_until, 10_000).expect("a period");
-        period.failures(times.iter().copied()).0
+        let period = ChartPeriod::new(times.iter().copied(), None, read_until, 10_000).expect("a period");
+        period.failures(times.iter().copied(), None).0
     }
 
     #[test]

@@ -6,7 +6,7 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::truncate;
 use redrive_replay::words::capitalized;
 
-use super::activity::{first_seen, last_seen, new_mark};
+use super::activity::{after_release, first_seen, last_seen, new_mark};
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::charts::ChartPeriod;
 use super::notes::ShownNotes;
@@ -50,8 +50,10 @@ pub(super) fn causes(
     let capabilities = search.capabilities();
     order.sort(&mut groups, index, capabilities);
     let total = groups.iter().map(|group| group.rows.len()).sum::<usize>();
+    let pipeline = search.queue.source.pipeline();
     let summaries = index.summaries();
-    let period = ChartPeriod::new(groups.iter().flat_map(MessageGroup::times), progress.read_until(), now());
+    let period =
+        ChartPeriod::new(groups.iter().flat_map(MessageGroup::times), pipeline, progress.read_until(), now());
     let start = search.filter.cause_start.filter(|start| *start < groups.len()).unwrap_or_default();
     let end = groups.len().min(start + PAGE_SIZE);
     let address = |sort: &str, cause_start| {
@@ -87,10 +89,11 @@ pub(super) fn causes(
                     span.error { (pattern(truncate(&group.description(index, capabilities), MAX_ERROR))) }
                     @for shared in summary.iter().flat_map(|summary| &summary.shared_values) { span.tag { (shared.name) " = " (shared.value) } }
                     @if group.ids.len() > 1 { span.tag { (group.ids.len()) " similar causes" } } @else { (subgroups(search, index, group)) }
+                    (after_release(pipeline, seen))
                     (notes.excerpts(&group.ids))
                     div.narrow.row-end { small { "Last seen " (last_seen(seen, activity)) } (replay_button(search, &filter, progress)) }
                 }
-                td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || capabilities.kind != BrokerKind::Sqs) { (period.failures(group.times())) } }
+                td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || capabilities.kind != BrokerKind::Sqs) { (period.failures(group.times(), pipeline)) } }
                 td.wide { (first_seen(seen)) }
                 td.wide { (last_seen(seen, activity)) }
                 td.wide { (replay_button(search, &filter, progress)) }

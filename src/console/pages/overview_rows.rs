@@ -13,7 +13,7 @@ use redrive_replay::words::{BrokerWords, capitalized};
 use redrive_topology::names::shell_word;
 use redrive_topology::routes::notes::list_names;
 
-use super::activity::{RETRYING, first_seen, last_seen, new_mark};
+use super::activity::{RETRYING, after_release, first_seen, last_seen, new_mark};
 use super::charts::depth_trend;
 use super::opened_queues::OpenedCauses;
 use super::parts::{MAX_ERROR, badge, command, counted, number, pattern, plain_text, readiness};
@@ -24,6 +24,7 @@ use crate::actions::overview::{
 };
 use crate::actions::retries::may_hide_failures;
 use crate::console::state::Console;
+use crate::resources::RetryPipeline;
 
 /// The number of causes in a row, unless more than these still fail.
 const SHOWN_CAUSES: usize = 3;
@@ -38,6 +39,7 @@ pub(super) struct ShownDlq<'a> {
     messages: Option<i64>,
     is_approximate: bool,
     retrying: u64,
+    pipeline: Option<&'a RetryPipeline>,
     recent_errors: &'a [CauseRow],
     failure_loop: Option<&'static str>,
     has_uncounted_retries: bool,
@@ -90,6 +92,7 @@ impl<'a> ShownDlq<'a> {
             messages: row.dead_letters,
             is_approximate: row.is_approximate(),
             retrying: row.retrying.unwrap_or(0),
+            pipeline: Some(pipeline),
             recent_errors: &row.recent_errors,
             failure_loop: pipeline.failure_loop(),
             has_uncounted_retries: row.retrying.is_err() && may_hide_failures(row.retrying),
@@ -125,6 +128,7 @@ impl<'a> ShownDlq<'a> {
             messages: queue.messages,
             is_approximate: row.is_approximate,
             retrying: row.retrying.unwrap_or(0),
+            pipeline: None,
             recent_errors: &[],
             failure_loop: None,
             has_uncounted_retries: row.has_uncounted_retries(),
@@ -190,6 +194,7 @@ impl<'a> ShownDlq<'a> {
                 span {
                     b { "retrying: " } a href={ (self.path) "#retrying" } { (row.summary) }
                     @if let Some(text) = &row.text { span.error.preview { (pattern(truncate(text, MAX_ERROR))) } }
+                    (after_release(self.pipeline, row.period))
                 }
                 span.wide { small { "First seen" } (first_seen(row.period)) }
                 span.last-seen { @if row.period.last_seen.is_some() { small { "Last seen" } (last_seen(row.period, CauseActivity::StillFailing)) } }
@@ -206,6 +211,7 @@ impl<'a> ShownDlq<'a> {
                     Some(text) => { (pattern(truncate(text, MAX_ERROR))) }
                     None => { "cause " (row.id) }
                 } }
+                (after_release(self.pipeline, row.period))
             }
             span.wide { @if row.period.first_seen.is_some() { small { "First seen" } (first_seen(row.period)) } }
             span.last-seen { @if row.period.last_seen.is_some() { small { "Last seen" } (last_seen(row.period, *activity)) } }

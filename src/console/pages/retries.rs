@@ -3,9 +3,10 @@
 use jiff::Timestamp;
 use maud::{Markup, html};
 use redrive_replay::message::truncate;
+use redrive_replay::words::capitalized;
 
 use super::activity::{RETRYING, first_seen};
-use super::parts::{MAX_ERROR, ago, facts, number, pattern};
+use super::parts::{MAX_ERROR, ago, command, facts, number, pattern};
 use crate::actions::retry_report::RetryReport;
 
 /// `report` is missing until the retry queues have been read.
@@ -26,6 +27,8 @@ fn details(report: &RetryReport, now: Timestamp) -> Markup {
     facts([
         ("Errors", Some(errors).filter(|_| !report.errors.is_empty())),
         ("Since", report.since.map(|time| ago(Some(time.as_second().unsigned_abs())))),
+        (&capitalized(report.release_label()), report.after_release.as_ref().map(|text| html! { (text) })),
+        ("Logs", report.logs_command.as_deref().map(command)),
         ("Oldest", report.list_oldest().map(|names| html! { (names) })),
         ("In common", lines(&report.in_common)),
         ("First dead letter", report.describe_first_dead_letter(now).map(|text| html! { (text) })),

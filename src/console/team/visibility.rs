@@ -125,6 +125,7 @@ impl MessageData {
             requester_account: _,
             approval: _,
             not_before: _,
+            after_release: _,
             plan_expires_after: _,
             deadline: _,
             suspend: _,

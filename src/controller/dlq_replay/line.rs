@@ -103,7 +103,7 @@ fn yields_to(replay: &DlqReplay, other: &DlqReplay) -> bool {
         || other.status.as_ref().is_some_and(|status| status.accepted.is_some());
     let is_over =
         other.summary().is_some() || other.spec.cancel || other.metadata.deletion_timestamp.is_some();
-    let is_held = other.spec.suspend || other.spec.dry_run || other.spec.not_before.is_some();
+    let is_held = other.spec.suspend || other.spec.dry_run || is_timed(other);
     let is_about_to_start = !has_had_turn && !is_over && !is_held;
     replay.spec.suspend && is_about_to_start && other.creation_timestamp() <= replay.creation_timestamp()
 }
@@ -135,9 +135,13 @@ fn waiting<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> impl Iterator<It
     others(replay, all).filter(|other| other.phase() == Some(ReplayReason::Scheduled))
 }
 
-/// The sort key of waiting replays. A replay with `spec.notBefore` sorts last, because it may be waiting for that time.
+fn is_timed(replay: &DlqReplay) -> bool {
+    replay.spec.not_before.is_some() || replay.spec.after_release.is_some()
+}
+
+/// The sort key of waiting replays. A replay that may be waiting for a time or a release sorts last.
 fn place(replay: &DlqReplay) -> impl Ord + use<> {
-    (replay.spec.not_before.is_some(), replay.creation_timestamp(), replay.name_any())
+    (is_timed(replay), replay.creation_timestamp(), replay.name_any())
 }
 
 /// Whether the pipeline may lack the record of a replay, so that the budget does not count its messages yet.

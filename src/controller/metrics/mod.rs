@@ -461,7 +461,10 @@ mod tests {
 
     #[test]
     fn survey_that_finds_only_messages_of_other_pipelines_reports_its_time() -> serde_json::Result<()> {
-        for (depth, expected) in [(0, vec![]), (9, vec!["redrive_dead_letter_survey_timestamp_seconds"])] {
+        for (depth, expected) in [
+            (0, vec![]),
+            (9, vec!["redrive_dead_letter_survey_partial", "redrive_dead_letter_survey_timestamp_seconds"]),
+        ] {
             let survey = json!({"surveyed": "2026-01-01T00:00:00Z", "depth": depth, "messages": 0});
             let mut families = Families::default();
             families.survey(&MetricLabels(Vec::new()), &serde_json::from_value(survey)?);

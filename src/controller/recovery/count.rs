@@ -25,6 +25,7 @@ use crate::resources::{DlqReplay, RetryPipeline, UndatedMessages};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CountRequest {
     pub(super) excused_since: Option<u64>,
+    pub(super) after_rollout: Option<u64>,
     pub(super) old_undated: Option<OldUndated>,
     /// Whether all undated messages count as old, because any of them may have been replayed.
     pub(super) headers_dropped: bool,
@@ -74,6 +75,7 @@ pub(crate) async fn count(
     run.criteria.recovery_scope.excused_since = request.excused_since;
     run.criteria.queues = dlq.with_routes(&run.criteria.queues).await?;
     run.recovery.ledger_start = dlq.history_since();
+    run.recovery.after_rollout = request.after_rollout;
     run.withheld = request.withheld;
     run.recovery.old_undated = request.old_undated.map(|old| old.messages).or(run.recovery.old_undated);
     let mut stored = pipeline.recovery_status().and_then(|status| status.undated.clone()).unwrap_or_default();

@@ -36,6 +36,8 @@ pub(super) struct RecoveryFacts<'a> {
     /// The last read of the DLQ.
     pub(super) census: &'a DeadLetterCensus,
     pub(super) overload: Option<&'a RecoveryOverload>,
+    /// The end of a rollout whose release has not been tested with the waiting and given-up messages.
+    pub(super) untested_rollout: Option<&'a Time>,
     /// Why the rule is invalid.
     pub(super) invalid_rule: Option<&'a str>,
     /// Whether the last replay has ended with messages that can still fail.
@@ -221,7 +223,8 @@ fn advance(
     facts: &RecoveryFacts<'_>,
     mut last: RecoveryStatus,
 ) -> (RecoveryStep, RecoveryStatus) {
-    if facts.timing.count().is_some() {
+    // Given-up messages count as due until their test.
+    if facts.timing.count().is_some() && facts.untested_rollout.is_none() {
         let mut given_up = facts.census.given_up.clone();
         *given_up.entry(GiveUpReason::Poison).or_default() += quarantined(facts.pipeline);
         last.due = facts.timing.current_due(facts.now).map(u64::cast_signed);
@@ -301,6 +304,7 @@ fn create(
         searches_all: facts.timing.searches_all(facts.now),
         recent_successes: i64::try_from(facts.timing.recent_successes()).ok().filter(|count| *count > 0),
         default_limit: limit,
+        after_rollout: facts.untested_rollout.cloned(),
         ..ReplayRecovery::default()
     };
     let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, limit, facts.overload) else {

@@ -81,6 +81,9 @@ pub(crate) struct PipelineRecovery {
     /// Whether a message has lost its count of replays since the last complete read.
     headers_dropped: bool,
     overload: Option<RecoveryOverload>,
+    /// The ends of the last rollout that was tested, and of a later one.
+    tested_rollout: Option<Time>,
+    untested_rollout: Option<Time>,
     is_result_unknown: bool,
     /// The names of the users' replays that withhold messages.
     withholding: BTreeSet<String>,
@@ -111,6 +114,8 @@ impl PipelineRecovery {
             old_undated: None,
             headers_dropped: false,
             overload: status.overload,
+            tested_rollout: status.tested_rollout,
+            untested_rollout: None,
             is_result_unknown: false,
             withholding: BTreeSet::new(),
             failure: None,
@@ -185,6 +190,7 @@ impl PipelineRecovery {
         }
         let request = CountRequest {
             excused_since: self.timing.excused_since(),
+            after_rollout: self.untested_rollout.as_ref().map(|end| to_epoch_millis(end.0)),
             old_undated: self.old_undated.clone(),
             headers_dropped: self.headers_dropped,
             withheld: Arc::default(),
@@ -209,6 +215,9 @@ impl PipelineRecovery {
                 let retries = if self.rule.acknowledges_retries { self.rule.retries as u64 } else { 0 };
                 self.timing.learn_acknowledgements(&census, retries);
                 self.timing.on_count(census.count, took, now);
+                if census.count.due + census.withheld == 0 {
+                    self.tested_rollout = self.untested_rollout.take().or(self.tested_rollout.take());
+                }
                 self.is_result_unknown &= census.count.due > 0;
                 self.headers_dropped &= old_undated.is_none();
                 self.old_undated = old_undated.or(self.old_undated.take());
@@ -265,7 +274,19 @@ impl PipelineRecovery {
         if before != self.withholding {
             self.timing.forget_count();
         }
-        is_edited || before != self.withholding
+        let has_rollout = self.notice_rollout(pipeline, now);
+        is_edited || has_rollout || before != self.withholding
+    }
+
+    /// Returns whether a rollout has ended that needs a test.
+    fn notice_rollout(&mut self, pipeline: &RetryPipeline, now: u64) -> bool {
+        let untested = pipeline.last_rollout_end().filter(|end| Some(*end) > self.tested_rollout.as_ref());
+        let is_new = untested.is_some() && untested != self.untested_rollout.as_ref();
+        if is_new {
+            self.untested_rollout = untested.cloned();
+            self.timing.restart(true, now);
+        }
+        is_new
     }
 
     /// The next step, and the status to write before it.
@@ -288,6 +309,7 @@ impl PipelineRecovery {
             usual: &self.usual,
             census: &self.census,
             overload: self.overload.as_ref(),
+            untested_rollout: self.untested_rollout.as_ref(),
             invalid_rule: self.rule.problem.as_deref(),
             is_result_unknown: self.is_result_unknown,
             is_plan_outdated: self.replay.as_ref().is_some_and(|replay| replay.is_plan_outdated),
@@ -309,6 +331,7 @@ impl PipelineRecovery {
             );
             status.undated =
                 self.old_undated.as_ref().map(|old| old.status.clone()).or(status.undated.take());
+            status.tested_rollout.clone_from(&self.tested_rollout);
             status.valid_until = valid_until(status, now);
         }
         match (&step, &mut self.replay) {
@@ -362,6 +385,9 @@ impl PipelineRecovery {
                 self.fail("ReplayFailed", message, Some(now + millis(HOLD_TIME)));
             }
             Some(_) => {
+                let tested = ended.and_then(|replay| replay.spec.recovery.as_ref()?.after_rollout.clone());
+                self.untested_rollout.take_if(|end| Some(&*end) <= tested.as_ref());
+                self.tested_rollout = self.tested_rollout.take().max(tested);
                 self.is_result_unknown = ended.and_then(|replay| replay.progress()?.unfinished).is_some()
             }
         }

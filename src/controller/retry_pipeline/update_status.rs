@@ -27,8 +27,15 @@ use crate::resources::{
 };
 
 /// Keys of the status that other tasks write, and that must not be overwritten.
-const OF_OTHERS: [&str; 6] =
-    ["replays", "earlierReplays", "earlierUnapproved", "deadLetters", "recentErrors", "recovery"];
+const OF_OTHERS: [&str; 7] = [
+    "replays",
+    "earlierReplays",
+    "earlierUnapproved",
+    "deadLetters",
+    "recentErrors",
+    "consumers",
+    "recovery",
+];
 
 /// The maximum number of queues that a status lists.
 const MAX_QUEUES: usize = 112;

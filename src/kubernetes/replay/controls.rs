@@ -66,7 +66,8 @@ pub(crate) fn directive(
         Some("the pipeline is suspended".to_owned())
     } else {
         // The run is paused, not ended: the user can correct the edit, or cancel the replay.
-        invalid.map(|why| format!("the latest edit can't be applied: {why}"))
+        let invalid = invalid.map(|why| format!("the latest edit can't be applied: {why}"));
+        invalid.or_else(|| replay.spec.wait_for_consumers(pipeline))
     };
     match pace_and_guard(&in_force(&replay.spec, &policy), &policy) {
         Ok((pace, guard)) => Directive::Go(ReplayControls { pace, guard, pause, cancel: false }),

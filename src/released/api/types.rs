@@ -12,8 +12,8 @@ use crate::resources::{
     Expiration, Fence, Finding, GivenUpMessages, Guard, Histogram, HourlyMoves, Idempotency, InventoryEntry,
     JsonObject, MessageKey, OidcAccount, OnFailure, Owner, Pace, PendingPlan, PipelineRef, PlannedOffsets,
     ProgressOutcome, ProgressState, QueueDepth, RecordedLedger, RecoveryOverload, RecoveryState,
-    ReplayChange, ReplayFrom, ReplayOperation, ReplayPreset, ReplayRecord, ReplayRecovery, ReplayTo, Retry,
-    SecretRef, Settings, Source, TargetKind, Time, UndatedMessages, UnlistedBinding, VariantCount,
+    ReplayChange, ReplayFrom, ReplayOperation, ReplayPreset, ReplayRecord, ReplayTo, Retry, SecretRef,
+    Settings, Source, TargetKind, Time, UndatedMessages, UnlistedBinding, VariantCount,
 };
 
 frozen_resource! {
@@ -50,11 +50,27 @@ frozen_struct! {
         suspend: bool,
         cancel: bool,
         ttl_after_finished: Option<Duration>,
-        recovery: Option<ReplayRecovery>,
     }
     frozen {
         select: Option<Selection>,
+        recovery: Option<ReplayRecovery>,
     }
+    added { after_release }
+}
+
+frozen_struct! {
+    /// The rule of an automatic replay.
+    #[derive(Default, Eq)]
+    ReplayRecovery {
+        delays: Vec<Duration>,
+        others_succeed: bool,
+        include_unknown_age: bool,
+        excused_since: Option<Time>,
+        searches_all: bool,
+        recent_successes: Option<i64>,
+        default_limit: Option<i32>,
+    }
+    added { after_rollout }
 }
 
 frozen_struct! {
@@ -257,7 +273,7 @@ frozen_struct! {
         replay_policy: Option<ReplayPolicy>,
         recovery: Option<Recovery>,
     }
-    added { recent_errors }
+    added { consumer_selector, recent_errors }
 }
 
 frozen_struct! {
@@ -335,7 +351,7 @@ frozen_struct! {
     frozen {
         recovery: Option<RecoveryStatus>,
     }
-    added { recent_errors }
+    added { consumers, recent_errors }
 }
 
 frozen_struct! {
@@ -357,4 +373,5 @@ frozen_struct! {
         undated: Option<UndatedMessages>,
         valid_until: Option<Time>,
     }
+    added { tested_rollout }
 }

@@ -220,8 +220,8 @@ pub(crate) async fn complete_plan(
 /// The hash includes these findings, so that approvals stay valid across an upgrade.
 fn hide_findings(shown: &mut ReplayPlan, run: &RunSettings) {
     shown.findings.retain(|finding| finding.check != FindingCode::KeyOrder);
-    // Recovery does not wait for a consumer.
-    if run.criteria.recovery.is_some() {
+    // These replays start a consumer, instead of waiting for one.
+    if run.criteria.recovery.is_some() || run.wakes_consumers {
         shown.findings.retain(|finding| finding.check != FindingCode::TargetNoConsumers);
     }
     // A discard writes no ids.

@@ -77,6 +77,7 @@ impl ReplayTask {
             needs_permit: self.exits().is_some(),
             is_automatic: run.criteria.recovery.is_some(),
             has_failure_queues: !self.failure_queues().is_empty(),
+            wakes_consumers: run.wakes_consumers,
             failure_time: self.failure_time(),
             adaptive: run.is_adaptive.then(|| self.to_adaptive_mode()),
             leased: self.is_leased().then(|| to_leased_run(self, guard, saved)),

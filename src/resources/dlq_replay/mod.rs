@@ -13,6 +13,7 @@ mod max_rate;
 mod outdated;
 mod plan;
 mod policy_needs;
+mod release;
 mod run;
 mod status;
 mod stayed;
@@ -24,6 +25,7 @@ pub(crate) use cause_result::CauseResult;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 use kube::CustomResource;
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
+pub(crate) use release::AfterRelease;
 pub(crate) use run::InvalidRun;
 pub use run::RunName;
 use schemars::JsonSchema;
@@ -171,6 +173,11 @@ pub(crate) struct DlqReplaySpec {
     #[schemars(schema_with = "schema::moment")]
     pub not_before: Option<Time>,
 
+    /// The release with the fix. The replay makes its plan when every pod of the pipeline's consumerSelector has it.
+    /// Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after_release: Option<AfterRelease>,
+
     /// Cancels the replay if it is still suspended this long after its plan, and has not started. A plan that
     /// needs an approval lasts at least as long as an approval. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -200,7 +207,7 @@ pub(crate) struct DlqReplaySpec {
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ReplayRecovery {
+pub(crate) struct ReplayRecovery {
     /// The pipeline's recovery.delays.
     #[schemars(length(min = 1, max = 10), extend("x-kubernetes-list-type" = "atomic"))]
     pub delays: Vec<Duration>,
@@ -227,6 +234,10 @@ pub struct ReplayRecovery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub default_limit: Option<i32>,
+    /// The end of a rollout. Waiting and given-up messages that were last replayed before it are due once more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub after_rollout: Option<Time>,
 }
 
 impl DlqReplay {

@@ -217,6 +217,7 @@ impl DlqReplaySpec {
             pace,
             is_adaptive: self.is_adaptive(),
             failure_time: Default::default(),
+            wakes_consumers: false,
             recovery: Default::default(),
             withheld: Default::default(),
             planned: Default::default(),

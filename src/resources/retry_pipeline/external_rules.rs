@@ -20,6 +20,7 @@ const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
         "",
         &[
             "broker",
+            "consumerSelector",
             "deadLetter",
             "frameworkHeaders",
             "messageKey",

@@ -1,6 +1,7 @@
 //! `RetryPipeline`: the whole retry topology of one work queue.
 
 mod broker;
+mod consumers;
 mod dead_letter;
 mod drift;
 mod external_rules;
@@ -25,6 +26,7 @@ mod topology;
 mod usability;
 
 pub use broker::Broker;
+pub(crate) use consumers::*;
 pub use dead_letter::*;
 pub use drift::*;
 pub(crate) use framework_headers::*;
@@ -116,6 +118,11 @@ pub(crate) struct RetryPipelineSpec {
     /// of the dead letters sees them. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub framework_headers: Option<FrameworkHeaders>,
+
+    /// The pods of the consumer, in this namespace. The status then lists their rollouts, and replays wait for them.
+    /// The operator needs the chart's value rbac.watchPods. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consumer_selector: Option<ConsumerSelector>,
 
     /// Keeps the last 200 errors that consumers report in the queue "{queue}.redrive.errors", so that the cause is known
     /// while messages are still retrying. Print the consumers' code again with redrive client. Default false. Only on

@@ -134,6 +134,10 @@ pub(crate) struct RecoveryStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub last_attempt: Option<Time>,
+    /// The end of the last rollout after which recovery has tested its waiting and given-up causes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub tested_rollout: Option<Time>,
     /// The name of the last replay that the operator created.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]

@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, JsonObject, Time, is_false, schema};
 use super::{
-    AuditLevel, ChosenQueueType, CollectorStatus, DeadLetterOwnership, DeadLetterSurvey, DeletionPolicy,
-    Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership, RecentErrors, RecordedLedger, RecoveryStatus,
-    RetryMode, Settings, TargetKind,
+    AuditLevel, ChosenQueueType, CollectorStatus, ConsumerStatus, DeadLetterOwnership, DeadLetterSurvey,
+    DeletionPolicy, Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership, RecentErrors, RecordedLedger,
+    RecoveryStatus, RetryMode, Settings, TargetKind,
 };
 
 /// The status of a pipeline, written by the operator.
@@ -117,6 +117,10 @@ pub(crate) struct RetryPipelineStatus {
     /// The causes of the dead letters, from the last scan. Absent if the queue is empty or is not scanned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters: Option<DeadLetterSurvey>,
+
+    /// With spec.consumerSelector: the releases and the rollouts of those pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consumers: Option<ConsumerStatus>,
 
     /// With spec.recentErrors: the causes of the messages that are retrying.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -8,6 +8,7 @@ mod platform;
 mod program;
 mod registry;
 mod release;
+mod rollout;
 mod strict;
 mod team_console;
 mod tutorial;

@@ -47,13 +47,19 @@ pub(crate) fn image() -> Image {
 
 /// Puts an image with this binary on the node. It replaces the image of an earlier call.
 pub(crate) fn image_of(binary: &str) -> Image {
-    to_node(binary);
+    to_node(&[binary]);
     Image { tag: "dev".to_owned() }
 }
 
-fn to_node(image: &str) {
+/// Puts an image of another program on the node.
+pub(crate) fn add_image(binary: &str, name: &str) {
+    to_node(&[binary, name]);
+}
+
+fn to_node(arguments: &[&str]) {
     run(Command::new(variable("REDRIVE_DEV"))
-        .args(["image", image])
+        .arg("image")
+        .args(arguments)
         .env("REDRIVE_DEV_NAME", variable("REDRIVE_DEV_NAME")));
 }
 
@@ -68,7 +74,7 @@ fn released() -> Image {
     let bytes: u64 = blobs.map(|blob| blob.unwrap().metadata().unwrap().len()).sum();
     println!("the image: {:.1} MB", bytes as f64 / 1e6);
     assert!(bytes < MOST_BYTES, "{bytes} bytes");
-    to_node(&layout);
+    to_node(&[&layout]);
     Image { tag: format!("{version}-amd64") }
 }
 

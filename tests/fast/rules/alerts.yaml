@@ -415,6 +415,20 @@ tests:
         values: '200x20'
       - series: 'redrive_queue_delay_seconds{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue.retry.1",role="retry"}'
         values: '30x20'
+      - series: 'redrive_retry_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+        values: '30x20'
+      - series: 'redrive_retry_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",cause="kcrcrnbcxg",summary="KeyError"}'
+        values: '60x20'
+    alert_rule_test:
+      - alertname: RedriveRetryStorm
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, resource_namespace: shop, pipeline: orders, owner: checkout}
+            exp_annotations:
+              summary: shop/orders retries 14 messages per second
+              description: "A dependency of the consumer is probably down. Each retry adds load to it, and after the last retry the messages become dead letters. Run `redrive status -n shop` to check whether the failures continue."
+              top_cause: KeyError (kcrcrnbcxg), TimeoutError (kqzmwhtbxa)
+              runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretrystorm
     promql_expr_test:
       - expr: pipeline:redrive_retries:rate5m{pipeline="orders"}
         eval_time: 10m

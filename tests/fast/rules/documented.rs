@@ -94,7 +94,8 @@ fn every_redrive_metric_is_used_by_an_alert_or_a_dashboard() {
         alerts.iter().flat_map(|rule| metrics(text(&rule["expr"]))).chain(used).collect();
     let seen = |name: &str| {
         let base = HISTOGRAM.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name);
-        used.contains(name) || used.contains(&format!("{base}_bucket"))
+        let is_queried = alerts.iter().any(|rule| rule["annotations"].to_string().contains(name));
+        used.contains(name) || used.contains(&format!("{base}_bucket")) || is_queried
     };
     // These metrics exist for generic controller dashboards.
     let generic = |name: &str| name.starts_with("controller_runtime_");

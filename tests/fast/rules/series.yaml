@@ -48,6 +48,10 @@
   values: '604800x60'
 - series: 'redrive_dead_letter_survey_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
   values: '0+60x60'
+- series: 'redrive_dead_letter_survey_partial{resource_namespace="shop",pipeline="orders",owner="checkout",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '0x60'
+- series: 'redrive_retry_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '30x60'
 
 # Its queues.
 - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'

@@ -58,7 +58,9 @@ spec:
           summary: '{{ $value }} dead letters in {{ $labels.queue }}'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: max by (resource_namespace, pipeline, owner, vhost, queue) (redrive_queue_messages{role="dlq"})
           > 1000
         for: 10m
@@ -77,7 +79,9 @@ spec:
             }}'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           time() - min by (resource_namespace, pipeline, owner, vhost, queue) (
             (
@@ -123,7 +127,9 @@ spec:
             }} has reached {{ $value | humanizePercentage }} of its retention
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |-
           (time() - min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds))
             / min by (resource_namespace, pipeline, owner) (redrive_dead_letter_retention_seconds > 0)
@@ -212,7 +218,9 @@ spec:
             limit'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner, vhost, queue) (
             last_over_time(redrive_queue_messages{role="dlq"}[5m]) / last_over_time(redrive_queue_max_messages{role="dlq"}[5m])
@@ -261,6 +269,10 @@ spec:
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretrystorm
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{
             $value | humanize }} messages per second'
+          top_cause: '{{ range $index, $cause := printf "redrive_retry_cause_since_timestamp_seconds{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query | sortByLabel "summary"
+            }}{{ if $index }}, {{ end }}{{ .Labels.summary }} ({{ .Labels.cause }}){{
+            end }}'
         expr: pipeline:redrive_retries:rate5m > 10
         for: 5m
         labels:
@@ -274,6 +286,10 @@ spec:
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretryratehigh
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries more
             than three times as many messages as in the day before'
+          top_cause: '{{ range $index, $cause := printf "redrive_retry_cause_since_timestamp_seconds{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query | sortByLabel "summary"
+            }}{{ if $index }}, {{ end }}{{ .Labels.summary }} ({{ .Labels.cause }}){{
+            end }}'
         expr: |
           avg_over_time(pipeline:redrive_retries:rate5m[30m]) > 0.1
           and
@@ -531,7 +547,9 @@ spec:
             are paused
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused) == 1
           or (
@@ -552,7 +570,9 @@ spec:
             }}/{{ $labels.pipeline }}
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_recovery_given_up_messages) > 0
         for: 5m
@@ -569,7 +589,9 @@ spec:
             is blocked
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (max_over_time(redrive_recovery_state{state="Blocked"}[5m])) == 1
         for: 30m
@@ -764,7 +786,9 @@ spec:
             budget {{ $value | humanize }} times as fast as allowed'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           pipeline:redrive_budget_burn:ratio1h > 14.4
           and pipeline:redrive_budget_burn:ratio5m > 14.4
@@ -783,7 +807,9 @@ spec:
             budget {{ $value | humanize }} times as fast as allowed'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           pipeline:redrive_budget_burn:ratio6h > 6
           and pipeline:redrive_budget_burn:ratio30m > 6

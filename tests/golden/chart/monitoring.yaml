@@ -242,7 +242,9 @@ spec:
             {{ printf "%.0f" $value }} recent dead letters'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           (
             pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[3d])
@@ -271,7 +273,9 @@ spec:
           summary: '{{ $value }} dead letters in {{ $labels.queue }}'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: max by (resource_namespace, pipeline, owner, vhost, queue) (redrive_queue_messages{role="dlq"})
           > 100
         for: 5m
@@ -287,7 +291,9 @@ spec:
             | humanize }} dead letters per second'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           (
             pipeline:redrive_dead_letters:rate5m
@@ -310,7 +316,9 @@ spec:
             }}'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           time() - min by (resource_namespace, pipeline, owner, vhost, queue) (
             (
@@ -354,7 +362,9 @@ spec:
             }} has reached {{ $value | humanizePercentage }} of its retention
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           (time() - min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds))
             / min by (resource_namespace, pipeline, owner) (redrive_dead_letter_retention_seconds > 0)
@@ -438,7 +448,9 @@ spec:
             limit'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner, vhost, queue) (
             last_over_time(redrive_queue_messages{role="dlq"}[5m]) / last_over_time(redrive_queue_max_messages{role="dlq"}[5m])
@@ -484,6 +496,10 @@ spec:
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretrystorm
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{
             $value | humanize }} messages per second'
+          top_cause: '{{ range $index, $cause := printf "redrive_retry_cause_since_timestamp_seconds{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query | sortByLabel "summary"
+            }}{{ if $index }}, {{ end }}{{ .Labels.summary }} ({{ .Labels.cause }}){{
+            end }}'
         expr: pipeline:redrive_retries:rate5m > 10
         for: 5m
         labels:
@@ -496,6 +512,10 @@ spec:
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretryratehigh
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries more
             than three times as many messages as in the day before'
+          top_cause: '{{ range $index, $cause := printf "redrive_retry_cause_since_timestamp_seconds{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query | sortByLabel "summary"
+            }}{{ if $index }}, {{ end }}{{ .Labels.summary }} ({{ .Labels.cause }}){{
+            end }}'
         expr: |
           avg_over_time(pipeline:redrive_retries:rate5m[30m]) > 0.1
           and
@@ -757,7 +777,9 @@ spec:
             are paused
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused) == 1
           or (
@@ -777,7 +799,9 @@ spec:
             }}/{{ $labels.pipeline }}
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_recovery_given_up_messages) > 0
         for: 5m
@@ -793,7 +817,9 @@ spec:
             is blocked
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (max_over_time(redrive_recovery_state{state="Blocked"}[5m])) == 1
         for: 30m
@@ -977,7 +1003,9 @@ spec:
             budget {{ $value | humanize }} times as fast as allowed'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           pipeline:redrive_budget_burn:ratio1h > 14.4
           and pipeline:redrive_budget_burn:ratio5m > 14.4
@@ -995,7 +1023,9 @@ spec:
             budget {{ $value | humanize }} times as fast as allowed'
           top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
             $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
+            ({{ .Labels.cause }}){{ end }} {{- if printf "redrive_dead_letter_survey_partial{resource_namespace=%q,pipeline=%q}
+            == 1" $labels.resource_namespace $labels.pipeline | query }}, in a sample{{
+            end }}'
         expr: |
           pipeline:redrive_budget_burn:ratio6h > 6
           and pipeline:redrive_budget_burn:ratio30m > 6

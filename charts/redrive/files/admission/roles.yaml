@@ -215,6 +215,16 @@ rules:
     resources: [services, secrets]
     verbs: [get]
 ---
+# The operator, for pipelines with a consumerSelector.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-operator-pods
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, watch]
+---
 # The operator, only in its own namespace (with a RoleBinding). It creates the Job of each replay worker, and a Secret
 # with its credentials.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -109,6 +109,28 @@ spec:
               adaptivePace:
                 description: Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause whose messages all fail stays in the queue. The pace is the upper limit. Replaces the replay guard's failure check. Default false. Not on SQS.
                 type: boolean
+              afterRelease:
+                description: 'The release with the fix. The replay makes its plan when every pod of the pipeline''s consumerSelector has it. Default: none.'
+                properties:
+                  image:
+                    description: Its image, such as orders:2.4.1, with or without the registry. Or only its tag or digest, such as "2.4.1".
+                    maxLength: 512
+                    minLength: 1
+                    pattern: ^[A-Za-z0-9][A-Za-z0-9._:/@-]*$
+                    type: string
+                  timeout:
+                    description: How long after its creation the replay ends as DeadlineExceeded, if the release has not come. Default 24h.
+                    format: duration
+                    maxLength: 32
+                    minLength: 2
+                    pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'a duration of zero has no meaning here: write 1ms or more'
+                      rule: self >= duration('1ms')
+                required:
+                - image
+                type: object
               allowFanout:
                 description: Allow a target that routes to more than one queue, or that several consumer groups or NATS consumers read. Default false. Not on SQS.
                 type: boolean
@@ -426,6 +448,11 @@ spec:
               recovery:
                 description: Marks an automatic replay, which moves only the messages that are due. Only the operator sets it.
                 properties:
+                  afterRollout:
+                    description: The end of a rollout. Waiting and given-up messages that were last replayed before it are due once more.
+                    format: date-time
+                    maxLength: 64
+                    type: string
                   defaultLimit:
                     description: The limit that follows from the pipeline's traffic, in messages per second. Without a ramp, the replay starts at no more than a quarter of it, however high its pace is.
                     format: int32
@@ -863,7 +890,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
-              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.acceptLoss) ? has(oldSelf.acceptLoss) && self.acceptLoss == oldSelf.acceptLoss : !has(oldSelf.acceptLoss)) && (has(self.stringHeaders) ? has(oldSelf.stringHeaders) && self.stringHeaders == oldSelf.stringHeaders : !has(oldSelf.stringHeaders)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.requesterAccount) ? has(oldSelf.requesterAccount) && self.requesterAccount == oldSelf.requesterAccount : !has(oldSelf.requesterAccount)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
+              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.acceptLoss) ? has(oldSelf.acceptLoss) && self.acceptLoss == oldSelf.acceptLoss : !has(oldSelf.acceptLoss)) && (has(self.stringHeaders) ? has(oldSelf.stringHeaders) && self.stringHeaders == oldSelf.stringHeaders : !has(oldSelf.stringHeaders)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.requesterAccount) ? has(oldSelf.requesterAccount) && self.requesterAccount == oldSelf.requesterAccount : !has(oldSelf.requesterAccount)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.afterRelease) ? has(oldSelf.afterRelease) && self.afterRelease == oldSelf.afterRelease : !has(oldSelf.afterRelease)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
             - message: 'a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
               optionalOldSelf: true
               rule: oldSelf.hasValue() || !has(self.approval)

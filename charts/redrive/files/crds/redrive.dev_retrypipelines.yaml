@@ -248,6 +248,21 @@ spec:
                 x-kubernetes-validations:
                 - message: set exactly one of clusterRef, kafka, nats, secretRef, sqs
                   rule: '[has(self.clusterRef), has(self.kafka), has(self.nats), has(self.secretRef), has(self.sqs)].filter(set, set).size() == 1'
+              consumerSelector:
+                description: 'The pods of the consumer, in this namespace. The status then lists their rollouts, and replays wait for them. The operator needs the chart''s value rbac.watchPods. Default: none.'
+                properties:
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                      type: string
+                    description: Labels that all these pods have, as in the selector of their Deployment, StatefulSet or Rollout.
+                    maxProperties: 8
+                    minProperties: 1
+                    type: object
+                required:
+                - matchLabels
+                type: object
               deadLetter:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
@@ -527,6 +542,9 @@ spec:
                     maxLength: 253
                     type: string
                 type: object
+              recentErrors:
+                description: Keeps the last 200 errors that consumers report in the queue "{queue}.redrive.errors", so that the cause is known while messages are still retrying. Print the consumers' code again with redrive client. Default false. Only on RabbitMQ.
+                type: boolean
               recovery:
                 description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS or NATS. Default: off.'
                 properties:
@@ -1352,6 +1370,8 @@ spec:
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)))'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)))'
+            - message: 'recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes'
+              rule: '!has(self.recentErrors) || !self.recentErrors || ((!has(self.retry) || !has(self.retry.mode)) || self.retry.mode in [''Broker'', ''Application'']) && ((!has(self.deadLetter) || !has(self.deadLetter.ownership)) || self.deadLetter.ownership != ''External'')'
             - message: 'the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
               rule: (!has(self.replayPolicy) || !has(self.replayPolicy.preset)) || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || (!has(self.deadLetter) || !has(self.deadLetter.parkingLot)) || self.deadLetter.parkingLot
             - message: 'on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue'
@@ -1444,6 +1464,8 @@ spec:
               rule: '!has(self.broker.kafka) || !(has(self.driftPolicy))'
             - message: 'mergePolicy does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.mergePolicy))'
+            - message: 'recentErrors does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.recentErrors))'
             - message: 'recovery.circuitBreaker does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.circuitBreaker))'
             - message: 'recovery.includeUnknownAge does not apply to Kafka: leave it out'
@@ -1546,6 +1568,8 @@ spec:
               rule: '!has(self.broker.sqs) || !(has(self.driftPolicy))'
             - message: 'mergePolicy does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.mergePolicy))'
+            - message: 'recentErrors does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.recentErrors))'
             - message: 'replayPolicy.originalsRetention does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to SQS: leave it out'
@@ -1630,6 +1654,8 @@ spec:
               rule: '!has(self.broker.nats) || !(has(self.driftPolicy))'
             - message: 'mergePolicy does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.mergePolicy))'
+            - message: 'recentErrors does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.recentErrors))'
             - message: 'replayPolicy.keepOriginals does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.keepOriginals))'
             - message: 'replayPolicy.originalsQueue does not apply to NATS: leave it out'
@@ -1803,6 +1829,76 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              consumers:
+                description: 'With spec.consumerSelector: the releases and the rollouts of those pods.'
+                properties:
+                  delaysReplays:
+                    description: Whether replays wait for the last rollout. They wait for at most ten minutes from its start.
+                    type: boolean
+                  releases:
+                    description: The releases that pods have now, including pending and terminating pods. Empty without a pod.
+                    items:
+                      description: The images of a pod, without injected sidecars.
+                      properties:
+                        images:
+                          description: The images of its first five containers.
+                          items:
+                            maxLength: 512
+                            type: string
+                          maxItems: 5
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - images
+                      type: object
+                    maxItems: 10
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  rollouts:
+                    description: The last ten rollouts, the oldest first.
+                    items:
+                      description: A change of the pods' images. The release that ran when the operator first saw the pods has no times.
+                      properties:
+                        finished:
+                          description: When the operator saw that no pod of another release was left. Absent if another rollout came first.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        images:
+                          description: The images of its first five containers.
+                          items:
+                            maxLength: 512
+                            type: string
+                          maxItems: 5
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        running:
+                          description: When its first container began to run.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        started:
+                          description: When its first pod was created.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                      required:
+                      - images
+                      type: object
+                    maxItems: 10
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  selector:
+                    description: The selector of the pods. If it changes, the history begins again.
+                    maxLength: 4096
+                    type: string
+                  unknown:
+                    description: Why the operator can't see the pods. The releases are then unknown.
+                    maxLength: 1024
+                    type: string
+                required:
+                - selector
+                type: object
               deadLetters:
                 description: The causes of the dead letters, from the last scan. Absent if the queue is empty or is not scanned.
                 properties:
@@ -2351,6 +2447,40 @@ spec:
                 maxItems: 128
                 type: array
                 x-kubernetes-list-type: atomic
+              recentErrors:
+                description: 'With spec.recentErrors: the causes of the messages that are retrying.'
+                properties:
+                  causes:
+                    description: The five most frequent causes, the oldest first.
+                    items:
+                      description: A cause of retrying messages.
+                      properties:
+                        id:
+                          description: The id that its dead letters will have.
+                          maxLength: 10
+                          type: string
+                        since:
+                          description: The time of its earliest error that the operator has seen.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        summary:
+                          description: The error type.
+                          maxLength: 128
+                          type: string
+                      required:
+                      - id
+                      - since
+                      - summary
+                      type: object
+                    maxItems: 5
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  notRead:
+                    description: Why the queue can't be declared or read.
+                    maxLength: 1024
+                    type: string
+                type: object
               recovery:
                 description: The state of automatic recovery. Absent without spec.recovery.
                 properties:
@@ -2471,6 +2601,11 @@ spec:
                     - Waiting
                     - Replaying
                     - Blocked
+                    type: string
+                  testedRollout:
+                    description: The end of the last rollout after which recovery has tested its waiting and given-up causes.
+                    format: date-time
+                    maxLength: 64
                     type: string
                   undated:
                     description: The messages without a time of failure that were in the dead-letter queue before recovery watched it.

@@ -37,11 +37,12 @@ const SET_ASIDE_HEADERS: [&str; 7] = [
 ];
 
 /// Those of Redrive's headers whose type depends on the consumer. All others are always strings.
-const TYPED_HEADERS: [(&str, TypedHeader); 10] = [
+const TYPED_HEADERS: [(&str, TypedHeader); 11] = [
     (header::COUNT, TypedHeader::Integer),
     (header::RECOVERIES, TypedHeader::Integer),
     (header::TESTS, TypedHeader::Integer),
     (header::EXCUSED, TypedHeader::Integer),
+    (header::ROLLOUT_REPEATS, TypedHeader::Integer),
     (header::SKIPPED_RETRIES, TypedHeader::Integer),
     (header::AT, TypedHeader::Integer),
     (header::SET_ASIDE_AT, TypedHeader::Integer),

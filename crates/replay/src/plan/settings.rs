@@ -63,6 +63,8 @@ pub struct RunSettings {
     pub is_adaptive: bool,
     /// How long a moved message takes to fail, without the application's delay queues.
     pub failure_time: FailureTime,
+    /// Whether a target without consumers gets test messages, so that an autoscaler starts one.
+    pub wakes_consumers: bool,
     pub recovery: RecoveryContext,
     /// The messages that the plan leaves to other replays.
     pub withheld: Arc<HashSet<Fingerprint>>,

@@ -36,6 +36,8 @@ pub(super) struct TargetRoom {
     hold: Option<TargetHold>,
     /// Since when the target has no room.
     waiting_since: Option<Duration>,
+    /// While the target has no consumer: the number of moved messages with which it has its test messages.
+    waking_limit: Option<u64>,
     has_short_ttl: bool,
     stop_reason: Option<String>,
 }
@@ -54,10 +56,11 @@ impl Policy for TargetRoom {
                 ..Wait::pause(why, None)
             });
         }
-        if !situation.facts.needs_permit {
+        let permitted = if situation.facts.needs_permit { self.permitted } else { u64::MAX };
+        if !situation.facts.needs_permit && self.waking_limit.is_none() {
             return Permit::UNLIMITED;
         }
-        let messages = match self.permitted {
+        let messages = match permitted.min(self.waking_limit.unwrap_or(u64::MAX)) {
             u64::MAX => u64::MAX,
             limit => situation.room_up_to(limit).saturating_sub(situation.quarantined),
         };
@@ -89,6 +92,8 @@ impl TargetRoom {
         self.has_short_ttl = expiry.is_some_and(|expiry| expiry.ttl < MAX_STATISTICS_DELAY * 2);
         let problem =
             report.target.and_then(|target| describe_problem(target, moved, &controls.guard, facts));
+        let lacking = report.target.and_then(|target| count_waking_messages(target, &controls.guard, facts));
+        self.waking_limit = lacking.map(|count| moved + count);
         let waiting_since = self.waiting_since.take().unwrap_or(now);
         self.permitted = 0;
         let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |seen| seen.permit.clone());
@@ -113,8 +118,18 @@ impl TargetRoom {
 
 /// Whether a target takes any number of messages now.
 pub(crate) fn takes_messages(report: &TargetReport, guard: &RunGuard, facts: &PartFacts) -> bool {
-    report.target.is_some_and(|target| describe_problem(target, 0, guard, facts).is_none())
-        && report.observation.as_ref().is_some_and(|seen| seen.permit == TargetPermit::Allows(u64::MAX))
+    report.target.is_some_and(|target| {
+        describe_problem(target, 0, guard, facts).is_none()
+            && count_waking_messages(target, guard, facts).is_none()
+    }) && report.observation.as_ref().is_some_and(|seen| seen.permit == TargetPermit::Allows(u64::MAX))
+}
+
+/// How many test messages a target without consumers still needs. `None` unless the replay wakes its consumers.
+fn count_waking_messages(target: TargetQueueState, guard: &RunGuard, facts: &PartFacts) -> Option<u64> {
+    let is_waking =
+        facts.wakes_consumers && guard.require_consumers && !facts.is_automatic && facts.leased.is_none();
+    (is_waking && target.consumers == 0)
+        .then(|| u64::from(guard.canary.messages).saturating_sub(target.ready))
 }
 
 fn describe_problem(
@@ -136,6 +151,14 @@ fn describe_problem(
             words.messages
         );
         return (target.ready >= (moved / 2).clamp(MIN_UNCONSUMED, MAX_UNCONSUMED)).then_some(why);
+    }
+    if let Some(lacking) = count_waking_messages(target, guard, facts) {
+        return (lacking == 0).then(|| {
+            format!(
+                "{} wait in the target, which has no consumer: the replay continues when one has started",
+                words.messages
+            )
+        });
     }
     // A leased queue does not count its consumers.
     if guard.require_consumers && facts.leased.is_none() && target.consumers == 0 {

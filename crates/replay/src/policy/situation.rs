@@ -32,6 +32,8 @@ pub struct PartFacts {
     pub needs_permit: bool,
     /// Whether recovery has created it. A target without consumers then gets a few messages, to wake them.
     pub is_automatic: bool,
+    /// Whether a target without consumers gets test messages, so that an autoscaler starts one.
+    pub wakes_consumers: bool,
     /// Whether moved messages can be dead letters in a queue that the run reads.
     pub has_failure_queues: bool,
     pub failure_time: FailureTime,

@@ -12,6 +12,7 @@ pub mod log_scope;
 pub mod message_groups;
 mod notes;
 pub mod parsed;
+mod rollout_repeats;
 pub mod schedule;
 mod unrecorded;
 

@@ -6,9 +6,9 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Criteria;
 use super::attempts::{AttemptRule, MessageAttempts, NextAttempt};
 pub use super::attempts::{MessageSchedule, POISON_REPLAYS};
+use super::{Criteria, rollout_repeats};
 use crate::cause::Cause;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::rewrite::header;
@@ -54,6 +54,8 @@ pub struct RecoveryContext {
     pub default_limit: Option<u32>,
     /// Whether an earlier replay has overloaded the dependency.
     pub follows_overload: bool,
+    /// The end of a rollout that recovery has not tested yet.
+    pub after_rollout: Option<u64>,
     /// The undated messages that were in the DLQ before recovery watched it, if they are known. All others are new.
     pub old_undated: Option<Arc<HashSet<Fingerprint>>>,
     /// When the queue's ledger began. Earlier records may have been replayed by other means. Without a time, recovery
@@ -110,12 +112,23 @@ impl MessageScheduler<'_> {
         let may_crash =
             reason.as_deref() == Some("delivery_limit") && !criteria.recovery_scope.includes_delivery_limit;
         match self.next_attempt(message).schedule() {
+            _ if !may_crash && self.follows_rollout(message) => {
+                self.check_age(message).map(|()| MessageSchedule::Due)
+            }
             MessageSchedule::Quarantine if self.rule.has_quarantine => Ok(MessageSchedule::Quarantine),
             MessageSchedule::Quarantine => Err(GiveUpReason::Poison),
             MessageSchedule::GivenUp => Err(GiveUpReason::NoAttemptLeft),
             _ if may_crash => Err(GiveUpReason::DeliveryLimit),
             schedule => self.check_age(message).map(|()| schedule),
         }
+    }
+
+    /// Whether a message is due only because its consumer has a new release.
+    fn follows_rollout(&self, message: &Message) -> bool {
+        let Some(end) = self.context.after_rollout else { return false };
+        let attempt = self.next_attempt(message);
+        let is_due = |last| rollout_repeats::is_due(rollout_repeats::count(message), last, end);
+        attempt.schedule() != MessageSchedule::Due && attempt.past.replayed_at.is_some_and(is_due)
     }
 
     fn precedes_ledger(&self, message: &Message) -> bool {
@@ -141,6 +154,15 @@ impl MessageScheduler<'_> {
 
     /// Counts a replay in the headers of the message.
     pub(crate) fn record_replay(&self, message: &mut Message) {
+        if self.follows_rollout(message) {
+            let count = HeaderValue::I64(rollout_repeats::count(message).cast_signed() + 1);
+            message
+                .properties
+                .headers
+                .get_or_insert_default()
+                .insert(header::ROLLOUT_REPEATS.to_owned(), count);
+            return;
+        }
         let attempt = self.next_attempt(message);
         let next = attempt.to_record();
         let same_cause = format!("{}/{}", Cause::read(message, self.failure_context()).id(), next.repeats);

@@ -102,6 +102,11 @@ fn blocks(cause: &CauseReport, is_short: bool, now: Timestamp) -> Vec<(BlockPrio
     let trace = cause.trace_url.as_deref().map(|link| whole_or_hint(link, is_short));
     let mut blocks = vec![
         (Period, Vec::from_iter(period_line(cause.period, now))),
+        (Period, Vec::from_iter(cause.after_release.iter().map(|text| format!("      first seen {text}")))),
+        (
+            Context,
+            labelled("logs", cause.logs_command.iter().map(|command| whole_or_hint(command, is_short))),
+        ),
         (Faults, labelled("variants", variant_lines(cause, max_items, is_short))),
         (Faults, labelled("bodies", trait_lines(&cause.traits, max_items, is_short))),
         (Rest, labelled("attempts", range(cause.min_attempts, cause.max_attempts))),

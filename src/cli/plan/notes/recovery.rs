@@ -32,6 +32,9 @@ impl Notes<'_> {
             delays.join(", "),
             delays.len() as u64 + 1 + EARLY_REPEATS
         );
+        if spec.consumer_selector.is_some() {
+            text += " Rollouts of the consumer add at most ten replays.";
+        }
         if spec.mode() != RetryMode::Application && !pipeline.spec.dead_letter.quarantine.is_empty() {
             text += &format!(
                 " A message moves to {} if it has failed in {POISON_REPLAYS} replays with the same cause while others succeeded.",

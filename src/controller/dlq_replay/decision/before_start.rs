@@ -27,11 +27,11 @@ const RECHECK: Duration = Duration::from_secs(3);
 /// The interval for a replay that waits for an approval, or behind many other replays.
 const LONGEST_RECHECK: Duration = Duration::from_secs(60);
 
-fn wait<T>(reason: ReplayReason, text: impl Into<String>) -> Decision<T> {
+pub(super) fn wait<T>(reason: ReplayReason, text: impl Into<String>) -> Decision<T> {
     Break(ReplayStep::Wait(ReplayConditionUpdate::waiting(reason, text), Some(RECHECK)))
 }
 
-fn untouched(why: &str, replay: &DlqReplay, words: BrokerWords) -> String {
+pub(super) fn untouched(why: &str, replay: &DlqReplay, words: BrokerWords) -> String {
     format!(
         "{why}; no {messages} were {}",
         replay.spec.operation().participle(words),

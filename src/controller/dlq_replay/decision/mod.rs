@@ -2,6 +2,7 @@
 
 mod after_end;
 mod before_start;
+mod releases;
 mod running;
 #[cfg(test)]
 mod tests;
@@ -27,10 +28,12 @@ pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
             before_start::end_if_plan_has_expired(facts)?;
             let pipeline = before_start::await_pipeline(facts)?;
             before_start::end_if_refused(facts, pipeline)?;
+            releases::await_release(facts, pipeline)?;
             let plan = before_start::await_plan(facts, pipeline)?;
             before_start::end_if_plan_decides(facts, pipeline, plan)?;
             before_start::end_if_nothing_is_selected(facts, pipeline, plan)?;
             let allowance = before_start::await_approval(facts, pipeline, plan)?;
+            releases::await_rollout(facts, pipeline)?;
             before_start::await_start(facts, allowance)?;
             before_start::plan_again_unless_reviewed(facts, plan)?;
             return Break(ReplayStep::Admit(allowance));

@@ -7,9 +7,9 @@ use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::message::Message;
 use redrive_replay::settings::millis;
 
-use super::clock::epoch_millis;
-use super::survey::SurveyCounter;
 use crate::brokers::interface::{Broker, LockPolicy, MessageVisitor, OpenOptions, ScanError};
+use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::survey::SurveyCounter;
 use crate::resources::RetryPipeline;
 
 pub(crate) const MAX_RECENT_CAUSES: usize = 5;
@@ -29,10 +29,8 @@ pub(crate) async fn read_recent_errors(
         lock_wait: LOCK_WAIT,
         ..OpenOptions::new("redrive recent errors", pipeline.spec.reader_options())
     };
-    let queue = broker.open(pipeline.spec.vhost(), &name, options).await?;
-    let peeked = queue.peek().await;
-    queue.close().await;
-    Ok(to_causes(pipeline, peeked?.messages, epoch_millis()))
+    let samples = broker.read_recent_errors(pipeline.spec.vhost(), &name, options).await?;
+    Ok(to_causes(pipeline, samples, epoch_millis()))
 }
 
 /// An error that is older than the longest delay belongs to no retrying message.

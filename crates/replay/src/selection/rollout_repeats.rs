@@ -1,0 +1,61 @@
+//! The replays that a message gets because its consumer has a new release.
+//!
+//! They use none of its delays. After the first few, each needs twice the pause of the one before, so that their number
+//! does not follow the number of deploys.
+
+use std::time::Duration;
+
+use crate::dead_letter::rewrite::header;
+use crate::message::Message;
+use crate::message::header_types::read_integer;
+use crate::settings::millis;
+
+const MAX_REPEATS: u64 = 10;
+const REPEATS_WITHOUT_PAUSE: u64 = 3;
+const FIRST_PAUSE: Duration = Duration::from_hours(1);
+/// An old order can do more harm than a missing one.
+const MAX_IDLE_TIME: Duration = Duration::from_hours(7 * 24);
+
+pub(super) fn count(message: &Message) -> u64 {
+    message.properties.header(header::ROLLOUT_REPEATS).and_then(read_integer).unwrap_or_default()
+}
+
+/// Whether a message with this many `repeats` gets another one. The times are milliseconds since 1970.
+pub(super) fn is_due(repeats: u64, last_replay: u64, rollout_end: u64) -> bool {
+    let pause = match repeats.checked_sub(REPEATS_WITHOUT_PAUSE) {
+        _ if repeats >= MAX_REPEATS => return false,
+        Some(doublings) => millis(FIRST_PAUSE) << doublings,
+        None => 0,
+    };
+    rollout_end.checked_sub(last_replay).is_some_and(|idle| (pause..=millis(MAX_IDLE_TIME)).contains(&idle))
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    const DAY: u64 = 86_400_000;
+
+    #[rstest]
+    #[case(1, 7)]
+    #[case(365, 10)]
+    fn message_that_fails_after_each_of_fifty_deploys_a_day_has_few_repeats(
+        #[case] days: u64,
+        #[case] expected: u64,
+    ) {
+        let rollouts = (1..=50 * days).map(|number| number * DAY / 50);
+
+        let (repeats, _) = rollouts.fold((0, 0), |(repeats, last), end| {
+            if is_due(repeats, last, end) { (repeats + 1, end) } else { (repeats, last) }
+        });
+
+        assert_eq!(repeats, expected);
+    }
+
+    #[test]
+    fn message_gets_no_repeat_after_its_test_of_this_release_or_after_a_week() {
+        assert!(!is_due(0, DAY + 1, DAY) && !is_due(0, 0, 8 * DAY) && is_due(0, 0, 7 * DAY));
+    }
+}

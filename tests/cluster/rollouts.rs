@@ -1,4 +1,6 @@
 //! Replays and recovery that follow the consumer's pods. No node runs these pods: each test reports their state itself.
+//!
+//! Kubernetes fails a terminating pod without a node, so only `alone/e2e/rollout.rs` has terminating pods.
 
 use futures::StreamExt;
 use k8s_openapi::api::core::v1::Pod;
@@ -24,11 +26,10 @@ impl World {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// A finalizer keeps the pod while it terminates.
     async fn start_pod(&self, name: &str, version: &str) {
         let image = format!("example.com/shop/orders:{version}");
         let pod = json!({
-            "metadata": {"name": name, "labels": {"app": "orders"}, "finalizers": ["example.com/consuming"]},
+            "metadata": {"name": name, "labels": {"app": "orders"}},
             "spec": {"schedulerName": "none", "containers": [{"name": "app", "image": image}]},
         });
         // The namespace's service account may not exist yet.
@@ -42,14 +43,8 @@ impl World {
         self.pods().patch_status(name, &PatchParams::default(), &Patch::Merge(status)).await.unwrap();
     }
 
-    async fn terminate_pod(&self, name: &str) {
-        self.pods().delete(name, &DeleteParams::default()).await.unwrap();
-    }
-
     async fn remove_pod(&self, name: &str) {
-        self.terminate_pod(name).await;
-        let patch = Patch::Merge(json!({"metadata": {"finalizers": null}}));
-        self.pods().patch(name, &PatchParams::default(), &patch).await.unwrap();
+        self.pods().delete(name, &DeleteParams::default()).await.unwrap();
     }
 
     pub(crate) async fn until_pipeline_status(&self, pointer: &str, holds: impl Fn(&Value) -> bool) -> Value {
@@ -94,7 +89,6 @@ async fn replay_makes_its_plan_only_when_the_last_old_pod_has_gone() {
     );
 
     world.start_pod("new", "2").await;
-    world.terminate_pod("old").await;
     let rollout =
         world.until_pipeline_status("/consumers/rollouts/1", |one| one["running"].is_string()).await;
     world.replay("plain", json!({"select": {"limit": 1}})).await;

@@ -47,7 +47,9 @@ try {
 [sample]     error.keySet().removeIf(name -> !name.startsWith("x-error-"));
 [sample]     var properties = new com.rabbitmq.client.AMQP.BasicProperties.Builder().headers(error).build();
 [sample]     try (var publisher = connection.createChannel()) {
+[sample]         publisher.confirmSelect();
 [sample]         publisher.basicPublish("{errors exchange}", "", properties, new byte[0]);
+[sample]         publisher.waitForConfirms(2_000); // Otherwise a late refusal can close the next channel.
 [sample]     } catch (Exception failure) {
 [sample]         System.getLogger("redrive").log(System.Logger.Level.DEBUG, "cannot send the sample", failure);
 [sample]     }

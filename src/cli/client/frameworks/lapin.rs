@@ -34,7 +34,10 @@
 [sample]     let error: std::collections::BTreeMap<_, _> = error.map(|(name, value)| (name.clone(), value.clone())).collect();
 [sample]     if let Ok(sampler) = conn.create_channel().await {
 [sample]         let sample = lapin::BasicProperties::default().with_headers(error.into());
-[sample]         let _ = sampler.basic_publish("{errors exchange}".into(), "".into(), Default::default(), &[], sample).await;
+[sample]         let _ = sampler.confirm_select(Default::default()).await;
+[sample]         if let Ok(confirmation) = sampler.basic_publish("{errors exchange}".into(), "".into(), Default::default(), &[], sample).await {
+[sample]             let _ = confirmation.await; // Otherwise a late refusal can close the next channel.
+[sample]         }
 [sample]         let _ = sampler.close(200, "OK".into()).await;
 [sample]     }
 [cause]     // lapin can't remove user_id and expiration, so the other properties are copied.

@@ -75,7 +75,11 @@ amqpConfig.Marshaler = marshaler{}
 [sample] 		for _, name := range []string{"x-error-type", "x-error-message", "x-error-time"} {
 [sample] 			sample[name] = headers[name]
 [sample] 		}
-[sample] 		_ = sampler.Publish("{errors exchange}", "", false, false, amqp091.Publishing{Headers: sample})
+[sample] 		_ = sampler.Confirm(false)
+[sample] 		confirmation, err := sampler.PublishWithDeferredConfirm("{errors exchange}", "", false, false, amqp091.Publishing{Headers: sample})
+[sample] 		if err == nil && confirmation != nil {
+[sample] 			confirmation.Wait() // Otherwise a late refusal can close the next channel.
+[sample] 		}
 [sample] 		_ = sampler.Close()
 [sample] 	}
 [cause] 	publisher, err := conn.Channel()

@@ -314,11 +314,14 @@ impl InspectArguments {
             });
         }
         if let Some(cause) = self.cause.clone().filter(|_| report.shown() == 0) {
+            let retrying = (report.retrying > Some(0)).then_some(
+                "--cause selects only dead letters. To see the errors of retrying messages, leave it out.\n",
+            );
             return Err(InspectError::NoSuchCause {
                 plural: report.capabilities.words.messages,
                 cause,
                 read,
-                gaps: text::not_read(report),
+                gaps: retrying.unwrap_or_default().to_owned() + &text::not_read(report),
             });
         }
         if report.search.is_some() && report.shown() == 0 {

@@ -97,6 +97,9 @@ async fn recent_errors_name_the_cause_until_no_message_is_retrying() {
     let status = until_reported(json!("KeyError")).await;
     assert_eq!(screen["pipelines"][0]["recentErrors"][0]["count"], 200);
     assert!(!status.to_string().contains("currency"), "{status}");
+    let cause = status["causes"][0]["id"].as_str().unwrap();
+    let (_, _, error) = run(&["inspect", "orders", "--cause", cause, "-n", &world.namespace], &[]).await;
+    assert!(error.contains("--cause selects only dead letters"), "{error}");
     wire.publish_with_body("", "orders.queue.dlq", vec![sample("KeyError", "'currency'")], b"{}").await;
     until_status(&world, "/pipelines/0/causes/items/0/id", status["causes"][0]["id"].clone()).await;
 

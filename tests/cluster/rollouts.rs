@@ -11,6 +11,7 @@ use lapin::options::{BasicAckOptions, BasicRejectOptions};
 use serde_json::{Value, json};
 
 use crate::inspect::run;
+use crate::kafka_replays::scene::KafkaScene;
 use crate::operator_roles::{account_with, forget_roles, grant_roles};
 use crate::support::amqp::{Wire, numbered};
 use crate::support::replays::{DLQ, SOURCE, moved, phase_of, text_of};
@@ -218,4 +219,47 @@ async fn rollouts_are_unknown_until_the_operator_may_watch_pods() {
     world.remove_pod("old").await;
     forget_roles(&world, &roles).await;
     world.leave().await;
+}
+
+#[tokio::test]
+async fn end_of_a_rollout_starts_the_next_test_of_a_replay_that_its_guard_has_paused() {
+    let world = with_consumer("rollout-test", json!({})).await;
+    let wire = Wire::open(&world).await;
+    let failing = wire.fail(SOURCE).await;
+    world.broker.fill(&world.vhost, DLQ, 300).await;
+    world.replay("early", json!({"guard": null, "pace": {"messagesPerSecond": 20}})).await;
+    world.until_replay_says("early", "the next test is at").await;
+
+    failing.stop().await;
+    let _consumer = wire.succeed(SOURCE).await;
+    world.start_pod("new", "2").await;
+    world.remove_pod("old").await;
+
+    // The pause of five minutes is longer than this wait.
+    world.until_replay("early", "continues", |replay| moved(replay) > 150).await;
+    world.edit_replay("early", json!({"cancel": true})).await;
+    world.remove_pod("new").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn replay_on_kafka_waits_for_its_release_and_wakes_a_group_without_members() {
+    let mut scene = KafkaScene::new("rollout-kafka").await;
+    scene.fail("order", 40).await;
+    for partition in 0..2 {
+        scene.kafka.commit(&scene.group, &scene.work, partition, 0).await;
+    }
+    scene.world.start_pod("old", "1").await;
+    scene.start(json!({"consumerSelector": selector()})).await;
+    let world = &scene.world;
+    world.replay("fix", json!({"afterRelease": {"image": "orders:2"}, "guard": null})).await;
+    world.until_replay_says("fix", "some pods have orders:1").await;
+    assert!(scene.values(&scene.work).await.is_empty());
+
+    world.remove_pod("old").await;
+
+    world.until_replay_says("fix", "continues when one has started").await;
+    assert_eq!(scene.values(&scene.work).await.len(), 5);
+    world.edit_replay("fix", json!({"cancel": true})).await;
+    scene.world.leave().await;
 }

@@ -18,6 +18,11 @@ pub(super) fn requests_test(before: &DlqReplay, after: &DlqReplay) -> bool {
     (before.spec.suspend && !after.spec.suspend) || after.annotations().get(TEST_NOW).is_some_and(is_new)
 }
 
+/// Whether the consumer has a new release, which may have the fix that a paused replay waits for.
+pub(super) fn ends_rollout(before: Option<&RetryPipeline>, after: Option<&RetryPipeline>) -> bool {
+    after.and_then(RetryPipeline::last_rollout_end) > before.and_then(RetryPipeline::last_rollout_end)
+}
+
 /// Whether the annotation has a time after the last checkpoint, so that no worker has sent the requested test.
 pub(super) fn has_open_test_request(replay: &DlqReplay) -> bool {
     let requested = replay.annotations().get(TEST_NOW).and_then(|time| time.parse().ok());

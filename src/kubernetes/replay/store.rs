@@ -13,7 +13,7 @@ use serde_json::json;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
-use super::controls::{directive, has_open_test_request, requests_test};
+use super::controls::{directive, ends_rollout, has_open_test_request, requests_test};
 use super::follow::follow;
 use super::heartbeat;
 use crate::kubernetes::refusal::describe;
@@ -128,8 +128,8 @@ impl ReplayStore for KubernetesStore {
         let uid = pipeline.as_ref().and_then(|pipeline| pipeline.uid());
         tokio::spawn(follow(self.api(), replay.spec.pipeline_ref.name.clone(), uid, seen_pipeline));
         let changes = stream::unfold(
-            (replays, pipelines, Some(replay.clone()), self.is_on_hold.clone()),
-            move |(mut replays, mut pipelines, before, is_on_hold)| async move {
+            (replays, pipelines, (Some(replay.clone()), pipeline.clone()), self.is_on_hold.clone()),
+            move |(mut replays, mut pipelines, (before, pipeline_before), is_on_hold)| async move {
                 tokio::select! {
                     changed = replays.changed() => changed.ok()?,
                     changed = pipelines.changed() => changed.ok()?,
@@ -137,12 +137,17 @@ impl ReplayStore for KubernetesStore {
                 let replay = replays.borrow_and_update().clone();
                 let pipeline = pipelines.borrow_and_update().clone();
                 is_on_hold.store(replay.as_deref().is_some_and(heartbeat::is_on_hold), Ordering::Relaxed);
-                let test = before.zip(replay.as_ref()).filter(|(before, after)| requests_test(before, after));
+                let is_requested =
+                    before.zip(replay.as_ref()).is_some_and(|(before, after)| requests_test(&before, after));
+                let has_release = ends_rollout(pipeline_before.as_deref(), pipeline.as_deref());
                 let next = [
                     Some(directive(replay.as_deref(), pipeline.as_deref(), has_stream)),
-                    test.map(|_| Directive::TestNow),
+                    (is_requested || has_release).then_some(Directive::TestNow),
                 ];
-                Some((stream::iter(next.into_iter().flatten()), (replays, pipelines, replay, is_on_hold)))
+                Some((
+                    stream::iter(next.into_iter().flatten()),
+                    (replays, pipelines, (replay, pipeline), is_on_hold),
+                ))
             },
         );
         let test = has_open_test_request(replay).then_some(Directive::TestNow);

@@ -8,6 +8,9 @@
 //! | none | live traffic hides everything | twice as many messages after [`DOUBLING_TIME`] |
 //!
 //! The broker's adapter states the grade of each sample. A contradiction lowers it for the rest of the run.
+//!
+//! Without evidence, the number doubles only up to one sample if the target has grown by at least half of the
+//! unfinished messages, or if as many have entered its retry queues.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -1,4 +1,7 @@
 //! The archive of a part. It has all planned messages during the run, and afterwards those that have left the queue.
+//!
+//! The plan's read writes an unnamed file, which gets its name when the user confirms. The messages are copied instead
+//! if there are several parts, if some planned messages stay, or if the file system lacks `O_TMPFILE`.
 
 use std::fs::{self, File};
 use std::io;

@@ -96,6 +96,7 @@ fn turn(replay: &DlqReplay, claim: Option<&Option<String>>, all: &[&DlqReplay]) 
 }
 
 /// A suspended replay keeps its plan, so the plan must not count messages that an earlier replay is about to move.
+/// It does not wait for a replay that is paused, awaits approval, or waits until `notBefore`.
 /// Replays of one manifest are reconciled in any order, and can have the same creation time.
 fn yields_to(replay: &DlqReplay, other: &DlqReplay) -> bool {
     let has_had_turn = other.admission().is_some()

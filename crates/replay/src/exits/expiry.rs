@@ -1,4 +1,11 @@
 //! The evidence that tells a handled message from an expired one, in a target that drops expired messages.
+//!
+//! The run stops, and keeps the originals of all copies in doubt, in these cases:
+//!
+//! - A copy is not taken within its TTL.
+//! - A consumer leaves or a message is redelivered, and the target is not seen to recover within the TTL.
+//! - A copy leaves the target after its TTL, and the broker has counted too few acknowledgements.
+//! - A copy outlasts its TTL while consumers stall or requeue, and live traffic hides its acknowledgement.
 
 use std::time::Duration;
 

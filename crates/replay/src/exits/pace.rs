@@ -1,4 +1,13 @@
 //! How many messages a queue can take before one of its exits drops a message.
+//!
+//! A limit in bytes uses the size that the broker reports, and the largest replayed message.
+//!
+//! With a TTL, consumers must be able to take all ready messages in half of it, and to finish the moved ones in a
+//! quarter. Until their speed is known, one message waits at a time, or one for every two hours of the TTL.
+//!
+//! With a TTL of under an hour, one job may outlast the message behind it. Until a job has ended within a third of the
+//! TTL, only as many messages move as fit into the consumers' prefetch, less one for live messages. Behind a lasting
+//! backlog, the run instead speeds up while consumers keep most of their usual rate.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,6 +1,17 @@
 //! Moves the parts of a shared DLQ in one run. The parts that it hands over continue alone afterwards.
 //!
 //! A joint run saves no checkpoint, so it suits only stores that end with their process.
+//!
+//! A part continues alone in the cases below. Among those that have begun to move, the parts with failures go last.
+//!
+//! - Its target has no consumer, is too deep, or has an exit that limits the pace.
+//! - Its target refuses a message, or was deleted.
+//! - Its replay guard trips, or messages reach the application's delay queues.
+//! - Some of its messages can't move, or are no longer in the DLQ.
+//!
+//! All parts continue alone if the broker closes the publishing channel, if returns can't be counted, or once the move
+//! has been interrupted as often as there are parts. The time of the joint move counts towards each part's deadline in
+//! proportion to its moved messages.
 
 mod journal;
 

@@ -1,4 +1,11 @@
 //! How far a run may get ahead of its consumers.
+//!
+//! A commit on Kafka may be automatic, and precede the work. It counts towards the full rate only once the group has
+//! also committed records that moved after it. Until a sample counts, at most two samples move.
+//!
+//! On RabbitMQ, a backlog keeps each prefetch full, so a delivered message may still be in work. The permitted number
+//! then only doubles with each step, until a sample more than the consumers hold has been delivered. If five messages
+//! fail before that, each later one counts as unfinished for as long as those can have taken, up to five minutes.
 
 use std::time::Duration;
 

@@ -2,6 +2,10 @@
 //!
 //! Between two rounds the caller reads the queue, and passes on the messages that may move and those that have
 //! returned. Times count from the start of the replay.
+//!
+//! A round lasts from 2 to 10 seconds, or longer if a read is slow. Messages that were never replayed go first, and
+//! otherwise a round chooses at random. While no test succeeds, the tests also end when consumers don't finish a round.
+//! Recovery ends them after the first round, unless consumers succeed with other messages.
 
 mod causes;
 mod commits;

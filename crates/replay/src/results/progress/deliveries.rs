@@ -1,5 +1,7 @@
 //! Finds messages that have left a queue without a delivery. A purge, an expiry and an overflow empty a queue as
 //! consumers do, but the broker's counter of deliveries does not follow.
+//!
+//! If the target is a quorum queue or has had ready messages, the result waits for that counter. The pace does not.
 
 use std::collections::VecDeque;
 use std::time::Duration;

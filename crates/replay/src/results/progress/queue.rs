@@ -2,6 +2,21 @@
 //!
 //! Each sample with new moves sets a *mark*. The first counts that include those moves show where the queue ended then.
 //! Later samples show how many messages in front of that end are left.
+//!
+//! Counts that prove nothing can still be a hint:
+//!
+//! - On RabbitMQ, fewer messages are ready than were moved, by more than the consumers' prefetch. That count is never
+//!   late. It is not used if a client polls or does not acknowledge, or if the queue delays retries or has a TTL.
+//! - On SQS, the total has stayed at its earlier level for a minute. Or the visible messages and those in flight have
+//!   each been zero since the move showed, and no more messages are delayed than before.
+//!
+//! Otherwise a message is presumed finished once a longer wait would show nothing:
+//!
+//! - On RabbitMQ, after [`MAX_JOB_TIME`] in which consumers hold more messages than before, unless a backlog waits. A
+//!   quorum queue counts as a priority queue once it has shown ready messages of different priorities.
+//! - On NATS, if few messages are pending, after `max_deliver` times `ack_wait`, or the `backoff`.
+//! - On SQS, after the delay and `maxReceiveCount` visibility timeouts, unless the queue is shrinking or still seems to
+//!   have all moved messages.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;

@@ -1,4 +1,6 @@
 //! What earlier reads have found out about a topic, so that a count reads only new records.
+//!
+//! Offsets alone give no count, because compaction and transaction markers leave offsets without records.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -4,6 +4,7 @@
 //! therefore counts only below the end of the epoch in which its record was written (KIP-320).
 //!
 //! A single broker of Kafka 3.6 keeps its epoch after a crash. The checksum of the last listed record shows that loss.
+//! A topic that is recreated on a broker without topic ids looks the same.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

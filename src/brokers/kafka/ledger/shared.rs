@@ -1,4 +1,7 @@
 //! The ledger topic, which all users share. Each of its records is read once for each leader.
+//!
+//! Entries name their dead-letter topics by id, so several topics can share a ledger. If the ledger loses its last
+//! entries, their records count as dead letters again, except in a process that has already read those entries.
 
 use std::collections::BTreeMap;
 

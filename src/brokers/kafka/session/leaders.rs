@@ -2,6 +2,9 @@
 //!
 //! The ledger shows that loss by the checksum of its last listed record. A session must therefore not list a lost record
 //! and then a new one. It ends instead, and the next session compares the checksum first.
+//!
+//! After a reconnection to the same leader, as for a new login, a replay without an exact plan continues if the
+//! partition still has its last record. Otherwise it repeats at most one window.
 
 use std::collections::BTreeMap;
 

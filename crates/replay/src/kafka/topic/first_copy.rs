@@ -3,6 +3,10 @@
 //! A consumer with `auto.offset.reset=latest` starts at the end of such a partition whenever it is assigned, and the
 //! broker does not show that setting. One record therefore goes first, and stays a dead letter until it has certainly
 //! not been skipped.
+//!
+//! The record is published once the members have been the same for `STARTUP_TIME`. It is confirmed if the same members
+//! commit just that record, if the group commits an earlier offset, or if the record fails again. It is published again
+//! if the members change, if the first commit may be that of a later record, or after `FIRST_REPEAT_DELAY`.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Passes the leases of a plan's read on to the first pass of its run, which saves two of five requests.
+//!
+//! That applies to a standard queue, with `--yes` and an archive, if the run has a steady pace and takes up to a
+//! minute.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -15,6 +15,7 @@ use crate::brokers::nats::client::{NatsError, NatsErrorKind, PendingAck};
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
 /// A shorter duplicate window would leave no time for a batch. A repeated dead letter is the lesser harm.
+/// With a shorter window, a slow collector can therefore copy a message again that was just replayed.
 const MIN_WINDOW: Duration = Duration::from_secs(10);
 
 /// Why a batch is incomplete.

@@ -2,6 +2,11 @@
 //!
 //! All pipelines share one allowance, and each takes a part of what the earlier ones have left. So together they reserve
 //! less than half of the storage that the application does not use.
+//!
+//! The allowance is two fifths of that storage. Of what is left of it, a new DLQ gets an eighth, the recent messages a
+//! quarter, the advisories a sixteenth and the ledger a sixty-fourth. The storage is the account's, or the server's if
+//! that is less. An account with tiers pays once for a stream, and any other account for each replica. A plan sizes
+//! each pipeline of a file as if it were the next.
 
 use super::desired::StreamRole;
 

@@ -2,6 +2,10 @@
 //!
 //! No user has asked for these reads, and a script may repeat them without end. So their rules are stricter than those
 //! of `redrive inspect`.
+//!
+//! A cause without an error shows its routing key and message type. The operator's causes omit both, as do those of a
+//! shared DLQ with messages of an unknown work queue. A `DlqReplay`'s plan adds only the routing key, and only where
+//! causes would look alike.
 
 pub(super) mod free_read;
 mod shared_read;

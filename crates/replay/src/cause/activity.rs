@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 
 /// A cause has ended after this many of its average intervals without a failure, within the limits below.
 const QUIET_INTERVALS: i64 = 3;
+/// A cause still fails, and the console shows it in red, for at least this long after its last failure.
 const MIN_QUIET_SECONDS: i64 = 60;
 const MAX_QUIET_SECONDS: i64 = 15 * 60;
 /// A burst shortens the average interval, and rare failures can follow it.

@@ -14,6 +14,7 @@ use crate::message::HeaderValue;
 
 const MAX_CAUSES: usize = 1_000;
 const MAX_HEADERS_PER_CAUSE: usize = 64;
+/// The maximum number of values that are counted for one visible header of a cause.
 const MAX_VALUES_PER_HEADER: usize = 50;
 /// The limit for the headers and values of all causes together.
 const MAX_COUNTERS: usize = 20_000;

@@ -1,4 +1,7 @@
 //! Finds the last writer of a record by the order of its headers. Most writers append theirs to the inherited ones.
+//!
+//! Quarkus, Watermill and Wolverine don't append theirs. With them, the last writer is the one after whose topic the
+//! dead-letter topic is named.
 
 use super::header_filter::HeaderFilter;
 use super::kafka_table::{HeaderPlacement, RECORD_FRAMEWORKS};

@@ -1,5 +1,9 @@
 //! Which of the frameworks in a message's headers has dead-lettered it last. Consumers copy headers to follow-up
 //! messages, so the others describe an earlier failure, or that of another message.
+//!
+//! On RabbitMQ, the last writer has recorded the latest time, or has written after the last replay. Without times, it
+//! is the broker if the message has arrived through the dead-letter exchange of its `x-death`. On SQS and NATS, it is
+//! the service that has moved the message, and otherwise the same rules apply.
 
 use super::{FieldLocation, FrameworkFormat};
 use crate::message::{HeaderValue, Message};

@@ -1,4 +1,8 @@
 //! When the circuit breaker of a pipeline pauses its retries, and when it resumes them.
+//!
+//! A failure is growth of the retry queues and the DLQ, or a delivery that ends unacknowledged. The breaker stays open
+//! for at least two `WINDOW`s. `close_after` begins again only if the last `min_deliveries` deliveries show an outage,
+//! not after a few failures in a row or after failed test messages.
 
 use std::time::Duration;
 

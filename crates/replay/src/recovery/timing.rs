@@ -1,4 +1,10 @@
 //! When recovery reads the DLQ, when it creates a replay, and when early repeats are due.
+//!
+//! Replays are `TEST_INTERVAL` apart. The next one follows immediately when an outage ends, or after a replay with
+//! `TEST_MESSAGES` successes. Slow reads lengthen the pause, but never beyond the first delay.
+//!
+//! A cause whose tests fail can hide good messages. While other messages succeed, such a cause still moves for up to
+//! `TEST_INTERVAL`, if it has no reported error or has waited for `MAX_WAIT`.
 
 use std::time::Duration;
 

@@ -15,6 +15,7 @@ const MAX_CAUSES: usize = 1_000;
 /// The limits for all causes together.
 const MAX_FIELDS: usize = 5_000;
 const MAX_VALUES: usize = 10_000;
+/// Only the first fields of an object, and the first values of a field, are counted.
 const MAX_FIELDS_PER_OBJECT: usize = 100;
 const MAX_VALUES_PER_FIELD: usize = 200;
 const MAX_DEPTH: usize = 3;

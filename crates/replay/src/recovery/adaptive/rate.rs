@@ -2,6 +2,9 @@
 //!
 //! If more fail, the next rounds run at a quarter of the rate. If that helps, the rate was *harmful*, and the replay
 //! stays at half of it. If not, the messages fail at any rate, and the replay speeds up again.
+//!
+//! After an overload, early repeats run at half of the lowered limit. Even with a higher `pace`, a replay of recovery
+//! without a ramp starts at a quarter of the default limit.
 
 use std::time::Duration;
 

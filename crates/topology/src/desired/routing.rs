@@ -1,4 +1,7 @@
 //! Dead-letter routing: the chain of exchanges that a dead letter of the work queue passes.
+//!
+//! Each retry queue returns its messages through its own exchange. At the next failure, RabbitMQ records that exchange
+//! in `x-last-death-exchange`, which producers can't forge, and the routing chooses the next delay by this header.
 
 use super::super::model::{Arg, Args, Destination};
 use super::super::names;

@@ -1,5 +1,6 @@
 //! The pages of `docs/reference` that are generated: from the CRDs, the help texts, and the comments of constants.
 
+mod findings;
 mod frameworks;
 
 use std::fmt::Write as _;

@@ -21,6 +21,7 @@ pub mod import;
 pub mod mismatch;
 pub mod model;
 pub mod names;
+pub mod note_topic;
 pub mod observed;
 pub mod outage;
 pub mod ownership;

@@ -5,6 +5,7 @@ use super::desired::Desired;
 use super::effective::{PolicyIndex, Subject, top_priority};
 use super::external;
 use super::model::{Arg, BindingSpec, Policy, Queue, QueueType};
+use super::note_topic::NoteTopic;
 use super::observed::{BrokerFacts, Observed};
 use super::ownership::is_policy_of;
 use super::policy_check::dangers;
@@ -30,7 +31,7 @@ pub fn warnings(
     observed: &Observed,
     policies: &PolicyIndex,
 ) -> Vec<SpecWarning> {
-    let warning = |topic| move |text| SpecWarning { topic, text };
+    let warning = |topic: NoteTopic| move |text| SpecWarning { topic: topic.as_str(), text };
     let bindings = pipeline.spec.source.bindings.iter().enumerate().filter_map(|(index, binding)| {
         let kind = exchange_type(pipeline, observed, &binding.exchange)?;
         let problem = binding_problem(binding, kind)?;
@@ -42,11 +43,11 @@ pub fn warnings(
     });
     let ineffective = ineffective_setting(pipeline, facts).map(str::to_owned);
     bindings
-        .map(warning("binding"))
-        .chain(overridden.map(warning("overridden-policy")))
-        .chain(foreign_limit(pipeline, desired, observed, policies).map(warning("foreign-limit")))
-        .chain(external::warnings(pipeline, observed).into_iter().map(warning("external")))
-        .chain(ineffective.map(warning("ineffective")))
+        .map(warning(NoteTopic::Binding))
+        .chain(overridden.map(warning(NoteTopic::OverriddenPolicy)))
+        .chain(foreign_limit(pipeline, desired, observed, policies).map(warning(NoteTopic::ForeignLimit)))
+        .chain(external::warnings(pipeline, observed).into_iter().map(warning(NoteTopic::External)))
+        .chain(ineffective.map(warning(NoteTopic::Ineffective)))
         .collect()
 }
 

@@ -5,6 +5,7 @@ mod risks;
 
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, Desired, delivery_limit};
 use redrive_topology::model::QueueType;
+use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::plan::Plan;
 use redrive_topology::spec::Mode;
@@ -18,7 +19,7 @@ use crate::resources::RetryPipelineSpec;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Note {
     pub(super) level: Level,
-    /// A stable identifier, for programs.
+    /// The name of a [`NoteTopic`].
     pub(super) topic: &'static str,
     pub(super) text: String,
 }
@@ -51,7 +52,7 @@ pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
             "Redrive changes neither {} nor {dlq}, nor their routing and policies.",
             spec.source.queue
         );
-        notes.info("external", text);
+        notes.info(NoteTopic::External, text);
         notes.recovery();
         notes.warnings();
         return notes.found;
@@ -76,12 +77,12 @@ struct Notes<'a> {
 }
 
 impl<'a> Notes<'a> {
-    fn info(&mut self, topic: &'static str, text: impl Into<String>) {
-        self.found.push(Note { level: Level::Info, topic, text: text.into() });
+    fn info(&mut self, topic: NoteTopic, text: impl Into<String>) {
+        self.found.push(Note { level: Level::Info, topic: topic.as_str(), text: text.into() });
     }
 
-    fn warn(&mut self, topic: &'static str, text: impl Into<String>) {
-        self.found.push(Note { level: Level::Warning, topic, text: text.into() });
+    fn warn(&mut self, topic: NoteTopic, text: impl Into<String>) {
+        self.found.push(Note { level: Level::Warning, topic: topic.as_str(), text: text.into() });
     }
 
     fn pipeline(&self) -> &'a Pipeline {
@@ -128,7 +129,7 @@ impl<'a> Notes<'a> {
                  immediately: there are no retries."
             ),
         };
-        self.info("failure", text);
+        self.info(NoteTopic::Failure, text);
     }
 
     fn permanent_failure(&mut self) {
@@ -152,7 +153,7 @@ impl<'a> Notes<'a> {
                  to authorise anything.",
             );
         }
-        self.info("permanent-failure", text);
+        self.info(NoteTopic::PermanentFailure, text);
         for category in categories {
             let reasons = category.reasons.join(" or ");
             let headers: Vec<String> =
@@ -160,11 +161,14 @@ impl<'a> Notes<'a> {
             let conditions: Vec<String> =
                 [reasons, headers.join(", ")].into_iter().filter(|text| !text.is_empty()).collect();
             let queue = pipeline.names().quarantine(&category.name);
-            self.info("quarantine", format!("Dead letters with {} go to {queue}.", conditions.join(" and ")));
+            self.info(
+                NoteTopic::Quarantine,
+                format!("Dead letters with {} go to {queue}.", conditions.join(" and ")),
+            );
         }
         if pipeline.spec.mode == Mode::Application && categories.is_empty() {
             self.info(
-                "replay",
+                NoteTopic::Replay,
                 "A replay with onFailure: DeadLetter only sets the header x-redrive-on-failure here: the client \
                  decides where a message goes that fails again.",
             );
@@ -179,20 +183,20 @@ impl<'a> Notes<'a> {
         }
         if self.counts_across_queues() {
             self.info(
-                "requeue",
+                NoteTopic::Requeue,
                 "Don't requeue. reject with requeue=true, crashes and closed channels count towards the delivery \
                  limit; nack with requeue=true, recover, released, and modified without delivery-failed do not, and \
                  RabbitMQ redelivers such a message without limit.",
             );
         } else {
             self.info(
-                "requeue",
+                NoteTopic::Requeue,
                 "Don't requeue: every requeue, crash and closed channel counts towards the delivery limit, and the \
                  message is redelivered immediately.",
             );
         }
         self.info(
-            "prefetch",
+            NoteTopic::Prefetch,
             "Keep the prefetch small: a consumer that crashes counts against every message it had fetched.",
         );
     }
@@ -217,6 +221,6 @@ impl<'a> Notes<'a> {
                 source.queue
             )
         };
-        self.info("delivery-limit", text);
+        self.info(NoteTopic::DeliveryLimit, text);
     }
 }

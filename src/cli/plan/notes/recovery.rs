@@ -2,6 +2,7 @@
 
 use redrive_replay::settings::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
 use redrive_topology::diff::has_paused_retries;
+use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
@@ -44,7 +45,7 @@ impl Notes<'_> {
         if spec.has_external_dlq() && !rule.include_unknown_age {
             text += " Existing messages without a time of failure or a timestamp need recovery.includeUnknownAge.";
         }
-        self.info("recovery", text);
+        self.info(NoteTopic::Recovery, text);
         self.longest_outage(rule);
         self.circuit_breaker(rule);
     }
@@ -62,8 +63,12 @@ impl Notes<'_> {
         let limits = limits.into_iter().filter_map(|(limit, why)| Some((limit?.as_millis(), why)));
         let survives = |time| format!("Recovery survives an outage of up to {}", span(time));
         match limits.filter(|(limit, _)| *limit < total).min() {
-            Some((limit, why)) => self.warn("longest-outage", format!("{}, because {why}.", survives(limit))),
-            None => self.info("longest-outage", format!("{}, the sum of its delays.", survives(total))),
+            Some((limit, why)) => {
+                self.warn(NoteTopic::LongestOutage, format!("{}, because {why}.", survives(limit)));
+            }
+            None => {
+                self.info(NoteTopic::LongestOutage, format!("{}, the sum of its delays.", survives(total)));
+            }
         }
     }
 
@@ -86,16 +91,19 @@ impl Notes<'_> {
                 .is_some_and(|observed| has_paused_retries(&switching, desired, observed))
         {
             let text = "Retries are paused on the broker. The operator binds the retry queues when the breaker closes.";
-            self.warn("retries-paused", text);
+            self.warn(NoteTopic::RetriesPaused, text);
         }
         match breaker.mode.unwrap_or_default() {
-            BreakerMode::Enforce => self.info("circuit-breaker", format!("{skip} when {outage}.")),
+            BreakerMode::Enforce => self.info(NoteTopic::CircuitBreaker, format!("{skip} when {outage}.")),
             BreakerMode::Report => {
-                self.info("circuit-breaker", format!("The circuit breaker only reports when {outage}."));
+                self.info(
+                    NoteTopic::CircuitBreaker,
+                    format!("The circuit breaker only reports when {outage}."),
+                );
             }
             BreakerMode::ForceOpen => {
                 self.warn(
-                    "circuit-breaker",
+                    NoteTopic::CircuitBreaker,
                     format!("{skip}, and are not recovered, until the mode changes."),
                 );
             }

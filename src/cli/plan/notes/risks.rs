@@ -3,6 +3,7 @@
 use redrive_topology::diff::{at_most_once_queues, default_type_advice};
 use redrive_topology::model::QueueType;
 use redrive_topology::names;
+use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::Observed;
 use redrive_topology::plan::Step;
 use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
@@ -36,7 +37,7 @@ impl Notes<'_> {
         let sum = span(total);
         if total >= OBJECTIVE {
             self.warn(
-                "delays",
+                NoteTopic::Delays,
                 format!(
                     "The delays add up to at most {sum}. A message that needs all retries misses {GOAL}: shorten or \
                      drop some delays."
@@ -44,14 +45,14 @@ impl Notes<'_> {
             );
         } else if total * 2 > OBJECTIVE {
             self.warn(
-                "delays",
+                NoteTopic::Delays,
                 format!(
                     "The delays add up to at most {sum}, more than half of {GOAL}. Little is left for queueing and \
                      processing."
                 ),
             );
         } else {
-            self.info("delays", format!("The delays add up to at most {sum}, well under {GOAL}."));
+            self.info(NoteTopic::Delays, format!("The delays add up to at most {sum}, well under {GOAL}."));
         }
     }
 
@@ -59,7 +60,8 @@ impl Notes<'_> {
     pub(super) fn warnings(&mut self) {
         let NoteContext { warnings, plan, observed, .. } = *self.circumstances;
         for warning in warnings {
-            self.warn(warning.topic, format!("{}.", warning.text));
+            let text = format!("{}.", warning.text);
+            self.found.push(Note { level: Level::Warning, topic: warning.topic, text });
         }
         let Some((existing, limit)) =
             observed.and_then(|found| Some((found.queues.len(), found.max_queues?)))
@@ -70,7 +72,7 @@ impl Notes<'_> {
             plan.steps.iter().filter(|planned| matches!(planned.step, Step::CreateQueue { .. })).count();
         if new > 0 && existing + new > limit {
             self.warn(
-                "queue-limit",
+                NoteTopic::QueueLimit,
                 format!(
                     "The vhost would have {} queues, and its queue limit (max-queues) is {limit}: raise the limit, or \
                      use fewer delays.",
@@ -85,13 +87,13 @@ impl Notes<'_> {
         let spec = &self.pipeline().spec;
         if spec.source.single_active_consumer && spec.mode != Mode::None {
             self.warn(
-                "order",
+                NoteTopic::Order,
                 "Later messages overtake one that waits for its retry, even with a single active consumer.",
             );
         }
         if !classic.is_empty() {
             self.warn(
-                "at-most-once",
+                NoteTopic::AtMostOnce,
                 format!(
                     "Classic queues dead-letter at most once and have one copy: a restart at the wrong moment or a \
                      missing exchange loses messages, and the condition AtLeastOnce will be False. They are {classic}."
@@ -100,7 +102,7 @@ impl Notes<'_> {
         }
         if spec.mode.has_tiers() && spec.retry_type == QueueType::Quorum && !self.counts_across_queues() {
             self.warn(
-                "priorities",
+                NoteTopic::Priorities,
                 "Don't publish with priorities: in quorum retry queues on RabbitMQ 4.0 high priorities starve the low \
                  ones.",
             );
@@ -113,7 +115,7 @@ impl Notes<'_> {
         let dlq = &pipeline.dlq;
         if let Some(retention) = dead_letter.retention {
             self.info(
-                "retention",
+                NoteTopic::Retention,
                 format!(
                     "Messages in {dlq} are deleted after {}, replayed or not. A change of this time does not apply to \
                      messages that are already in the queue, and newer ones expire only after these are replayed or \
@@ -124,7 +126,7 @@ impl Notes<'_> {
         }
         match dead_letter.max_length {
             Some(most) => self.warn(
-                "max-length",
+                NoteTopic::MaxLength,
                 format!(
                     "{dlq} refuses more than {most} messages. When it is full, 32 waiting dead letters stop all \
                      dead-lettering of {}. It resumes up to 3m after you make room: set an alert at 80 %.",
@@ -133,7 +135,7 @@ impl Notes<'_> {
             ),
             None if dead_letter.retention.is_none() && self.circumstances.spec.recovery.is_none() => {
                 self.info(
-                    "growth",
+                    NoteTopic::Growth,
                     format!("Messages stay in {dlq} until you replay or delete them: watch its length."),
                 );
             }
@@ -153,7 +155,7 @@ impl Notes<'_> {
                 ""
             };
             self.info(
-                "external",
+                NoteTopic::External,
                 format!(
                     "{name} is declared by its application, as a {} queue without x-dead-letter arguments.{exists}",
                     source.kind
@@ -162,18 +164,21 @@ impl Notes<'_> {
         }
         let foreign: Vec<&str> = pipeline.foreign_exchanges().into_iter().collect();
         if self.circumstances.observed.is_none() && !foreign.is_empty() {
-            self.info("assumed", format!("Assumed here: the exchange {} exists.", foreign.join(", ")));
+            self.info(
+                NoteTopic::Assumed,
+                format!("Assumed here: the exchange {} exists.", foreign.join(", ")),
+            );
         }
         let limits = [(source.max_length, "messages"), (source.max_length_bytes, "bytes")];
         for (most, unit) in limits.into_iter().filter_map(|(most, unit)| Some((most?, unit))) {
             self.warn(
-                "max-length",
+                NoteTopic::MaxLength,
                 format!("{name} refuses more than {most} {unit}: publishers must use confirms, and returning retries wait."),
             );
         }
         if let Some(ttl) = source.message_ttl {
             self.warn(
-                "message-ttl",
+                NoteTopic::MessageTtl,
                 format!(
                     "Messages that wait in {name} for {} go to {}, unprocessed. A change of this time does not apply \
                      to messages that are already in the queue, and newer ones expire only after these are consumed.",
@@ -183,17 +188,20 @@ impl Notes<'_> {
             );
         }
         if pipeline.spec.mode == Mode::Broker && pipeline.tiers.iter().any(|tier| tier.shards.len() > 1) {
-            self.info("plugin", "The jitter needs the plugin rabbitmq_random_exchange on every node.");
+            self.info(
+                NoteTopic::Plugin,
+                "The jitter needs the plugin rabbitmq_random_exchange on every node.",
+            );
         }
         if pipeline.spec.mode == Mode::Application && pipeline.tiers.iter().any(|tier| tier.shards.len() > 1)
         {
             self.info(
-                "jitter",
+                NoteTopic::Jitter,
                 "The client picks one of the shards (.s0, .s1, …) of a retry queue at each retry.",
             );
         }
         if pipeline.spec.settings == SettingsSpec::Arguments {
-            self.info("arguments", "Limits and retention are queue arguments here: they can't be changed later without new queues.");
+            self.info(NoteTopic::Arguments, "Limits and retention are queue arguments here: they can't be changed later without new queues.");
         }
     }
 
@@ -209,7 +217,7 @@ impl Notes<'_> {
         }
         if source.ownership == SourceOwnership::Managed {
             self.info(
-                "declaration",
+                NoteTopic::Declaration,
                 format!(
                     "An application may declare {name} only with exactly the arguments of the client contract: with \
                      others it gets 406 PRECONDITION_FAILED. With source.ownership: Shared it needs only x-queue-type."
@@ -219,7 +227,7 @@ impl Notes<'_> {
         }
         if let Some(highest) = source.max_priority {
             self.info(
-                "declaration",
+                NoteTopic::Declaration,
                 format!("An application that declares {name} must set x-max-priority: {highest}."),
             );
         }
@@ -240,7 +248,7 @@ impl Notes<'_> {
         let text = format!(
             "An application {verb} {name} itself: durable, with the argument x-queue-type: {kind}, {bare}"
         );
-        self.found.push(Note { level, topic: "declaration", text });
+        self.found.push(Note { level, topic: NoteTopic::Declaration.as_str(), text });
     }
 
     /// Settings that keep the operator from writing, and missing permissions.
@@ -248,19 +256,19 @@ impl Notes<'_> {
         let spec = self.circumstances.spec;
         if spec.suspend {
             self.warn(
-                "suspend",
+                NoteTopic::Suspend,
                 "The pipeline is suspended: the operator writes nothing until suspend is false.",
             );
         }
         if spec.drift_policy() == DriftPolicy::Report {
             self.info(
-                "drift-policy",
+                NoteTopic::DriftPolicy,
                 "With driftPolicy: Report the operator reports later differences and does not repair them.",
             );
         }
         if self.circumstances.observed.is_some_and(|observed| observed.operator_policies.is_none()) {
             self.warn(
-                "operator-policies",
+                NoteTopic::OperatorPolicies,
                 "This user has no permission to read operator policies: the command can't warn of a dangerous one.",
             );
         }

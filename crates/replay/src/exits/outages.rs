@@ -1,4 +1,8 @@
 //! The queues of a run that are down with their nodes.
+//!
+//! A run also waits for another queue that its target exchange routes to: the broker would refuse each publish, and
+//! each repeated publish would duplicate the message. It waits for a queue on the route of failed messages because the
+//! broker drops dead letters for that queue, unless the queue that sends them dead-letters at least once.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,8 @@
 //! How many messages a queue can take before one of its exits drops a message.
 //!
+//! The run measures how fast consumers finish its own messages, because a dead letter can be a much slower job than a
+//! live message.
+//!
 //! A limit in bytes uses the size that the broker reports, and the largest replayed message.
 //!
 //! With a TTL, consumers must be able to take all ready messages in half of it, and to finish the moved ones in a

@@ -1,4 +1,8 @@
 //! The entries of a collector's ledger. The last entry has the whole state, and the earlier ones identify repeats.
+//!
+//! The totals become minimums if a creation time misleads. Before NATS 2.14.8, an update between two restarts of the
+//! server can change that of a stream or consumer. Before 2.15, a stream from a snapshot keeps its creation time.
+//! The total of lost messages can include one that a slow handler has acknowledged after its last delivery.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,6 @@
 //! Applies the search and the rules for hidden data to each copy and audit record. Pure.
+//!
+//! A search for a hidden value gives the same answer whether or not a message has that value.
 
 use std::collections::HashMap;
 

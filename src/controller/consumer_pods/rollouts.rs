@@ -2,6 +2,8 @@
 //!
 //! A release is a set of images, so scaling and restarts are none. Owners and template hashes are not used, because each
 //! kind of workload has its own, and a rollback reuses an old one.
+//!
+//! A pending, crashing or terminating pod counts as a pod of its release, because it may consume messages.
 
 use std::collections::BTreeMap;
 

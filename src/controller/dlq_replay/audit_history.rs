@@ -1,4 +1,6 @@
 //! Records each replay in its pipeline's `ReplayHistory`, and in the operator's log.
+//!
+//! A history keeps the users' replays apart from its last replays, so that automatic replays can't displace them.
 
 use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt};

@@ -1,4 +1,6 @@
 //! Finds causes that differ only in a name or a slug, so that they can be shown as one row. No id depends on these rules.
+//!
+//! A replay of the row selects its causes by their ids, so it does not include a tenant whose messages fail later.
 
 use std::collections::HashMap;
 use std::ops::Range;

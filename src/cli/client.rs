@@ -1,4 +1,7 @@
 //! `redrive client`: prints the code that a client framework needs to work with a pipeline.
+//!
+//! The code for pika publishes its copy on a second connection, because `start_consuming` raises an error if the broker
+//! closes any channel of the consumer's connection.
 
 mod template;
 

@@ -1,4 +1,6 @@
 //! Kafka as hosted services run it. The tests share the node of `hack/dev kafka hosted`, which the first one starts.
+//!
+//! The broker tests also pass on franz-go's `kfake`, an independent implementation of the protocol that is not in CI.
 
 mod keystores;
 mod limits;

@@ -23,6 +23,8 @@
 //! built in addition to the old one, bound to the slot that is not in use, and activated by one bind or one unbind. A
 //! headers exchange can't do that itself, since it routes to *every* binding that matches. The end of the chain is part
 //! of the generation, so that a switch to another DLQ is atomic too.
+//!
+//! Each delay has its own queue, because RabbitMQ expires messages only at the head of a queue.
 
 mod in_use;
 mod queues;

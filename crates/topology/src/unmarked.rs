@@ -2,6 +2,8 @@
 //!
 //! Either the marker was never written, and no client can have used the object yet ([`is_unfinished`]), or the marker
 //! was deleted, and the object is still the recorded one ([`lost_markers`]).
+//!
+//! A queue stays without its marker if the pipeline is deleted just after the queue was declared.
 
 use super::desired::holding_queues;
 use super::mismatch::queue_mismatches;

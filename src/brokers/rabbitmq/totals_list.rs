@@ -1,4 +1,6 @@
 //! The list of a vhost's totals, which concurrent reads of single queues share.
+//!
+//! Counting the messages of a quorum queue needs this list, and before RabbitMQ 3.13 so does a classic queue.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};

@@ -336,6 +336,8 @@ prometheusRule:
   alertLabels: {}
   # The address of your copy of `docs/runbooks`. Each alert's `runbook_url` adds a page and an anchor, such as `/outage.md#redriveoutage`. Empty: the project's repository.
   runbookBaseUrl: ""
+  # Which alerts the chart creates: `All`, or `Essential` for only those that page, report lost messages or need a decision. An entry in `alerts` adds its alert to the preset, and `disabled` removes alerts from it.
+  preset: All
   # Names of alerts to omit.
   disabled: []
   # Changes to single alerts, by the alert's name: `enabled`, `severity`, `for`, `threshold` (the number that the alert's expression compares with last), `labels`, `annotations`. For example, `threshold` is 3600 seconds since the first failure for RedriveNewCause, 0.8 of the retention for RedriveDeadLettersExpiring, and 900 seconds to deliver the backlog for RedriveBacklogSlow.

@@ -5,6 +5,7 @@ route:
   routes:
     - matchers: ['alertname=~"Redrive.+"']
       # One group for all pipelines of a team. Different alerts never wait for each other.
+      # Keep alertname, so that RedriveNewOutage opens its own incident while that of RedriveOutage is open.
       group_by: [alertname, owner]
       group_wait: 30s
       group_interval: 5m

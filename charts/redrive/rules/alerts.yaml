@@ -43,6 +43,31 @@ groups:
             $labels.owner (or $labels.resource_namespace ".+") | query }}{{ .Labels.summary }} ({{ .Labels.cause }}){{ end }}
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveoutage
 
+      # RedriveOutage can't page while it is already firing. This alert pages instead, if another pipeline begins to
+      # fail more than an hour after the previous one. The offset shows the team's state before the new failure, so
+      # the hour is 65 minutes there. The alert ends 45 minutes after the latest start, even if the pipelines still
+      # fail, so that it can page for the next outage.
+      - alert: RedriveNewOutage
+        expr: |
+          time() - team:redrive_outage:latest_start_time < 45 * 60
+          and on (owner, resource_namespace) (
+            ALERTS{alertname="RedriveOutage",alertstate="firing"} offset 5m
+            unless on (owner, resource_namespace) time() - team:redrive_outage:latest_start_time offset 5m <= 65 * 60
+            or ALERTS{alertname="RedriveNewOutage"}
+          )
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "New outage in the pipelines of {{ or $labels.owner $labels.resource_namespace }}"
+          description: >-
+            {{ with printf "sort_desc(topk(10, pipeline:redrive_outage:start_time{owner=%q,resource_namespace=~%q} > time() - 3600))"
+            $labels.owner (or $labels.resource_namespace ".+") | query -}}
+            Messages are no longer processed in {{ range $i, $_ := . }}{{ if $i }}, {{ end }}{{ .Labels.resource_namespace }}/{{ .Labels.pipeline }}{{ end }}.
+            RedriveOutage was already firing for an earlier problem.
+            Run `redrive status -n {{ first . | label "resource_namespace" }}` to find out why.
+            {{- end }}
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivenewoutage
+
       # Measures the result, so it applies whether recovery is off, waits, is blocked or has given up. Ignores
       # the usual failures of a busy pipeline: below 2 % of the deliveries, and below one per second.
       # Counts the dead letters of one hour. So that a quiet pipeline reaches the threshold too, it counts those

@@ -143,6 +143,19 @@ groups:
             or ALERTS{outage="true",owner="",alertname="RedriveOutageUnresolved"}
           )
 
+      # When each pipeline began to fail. The time is kept for an hour after the pipeline's last failure, and for an
+      # hour after the operator was down. A warning that returns within that hour therefore starts no new outage.
+      - record: pipeline:redrive_outage:start_time
+        expr: |
+          pipeline:redrive_outage:start_time and last_over_time(pipeline:redrive_outage:dead_letters[1h])
+          or pipeline:redrive_outage:start_time
+          and on () max_over_time(ALERTS{alertname=~"RedriveOperatorDown|RedriveNoLeader",alertstate="firing"}[1h])
+          or time() + 0 * pipeline:redrive_outage:dead_letters
+      - record: team:redrive_outage:latest_start_time
+        expr: |
+          max by (owner) (pipeline:redrive_outage:start_time{owner!=""})
+          or max by (resource_namespace) (pipeline:redrive_outage:start_time{owner=""})
+
   - name: redrive-slo
     rules:
       # Acknowledged messages and dead letters a second. The service levels are shares of this number.

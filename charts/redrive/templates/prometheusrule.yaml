@@ -2,7 +2,11 @@
 {{- $values := .Values.prometheusRule }}
 {{- $console := include "redrive.consoleUrl" . }}
 {{- /* An alert that took over cases of a released alert inherits its values, unless it has an entry of its own. */}}
-{{- $origins := dict "RedriveConsumersLoseMessages" "RedriveConsumerMistake" "RedriveOutageUnresolved" "RedriveDlqGrowing" }}
+{{- $origins := dict "RedriveConsumersLoseMessages" "RedriveConsumerMistake" "RedriveOutageUnresolved" "RedriveDlqGrowing" "RedriveNewOutage" "RedriveOutage" }}
+{{- /* The preset Essential has the alerts that page, the warnings that start a page, and these alerts. */}}
+{{- $lostMessages := list "RedriveDeadLettersDropped" "RedriveDeadLettersExpiring" "RedriveMessagesNotCollected" "RedriveUnroutableMessages" }}
+{{- $decisions := list "RedriveDlqNotEmpty" "RedriveMessagesGivenUp" "RedriveReplayAwaitingApproval" "RedriveReplayStopped" }}
+{{- $missingInputs := list "RedriveBrokerMetricsMissing" }}
 {{- $known := list }}
 {{- $groups := list }}
 {{- range $path, $_ := .Files.Glob "rules/*.yaml" }}
@@ -19,7 +23,10 @@
 {{- $origin = get $origins .alert }}
 {{- $change = pick (get $values.alerts $origin | default dict) "enabled" "severity" "labels" }}
 {{- end }}
-{{- if not (or (has .alert $values.disabled) (has $origin $values.disabled) (eq (toString (get $change "enabled")) "false")) }}
+{{- $isEssential := or (eq .labels.severity "critical") (hasKey .labels "outage") (has .alert (concat $lostMessages $decisions $missingInputs)) }}
+{{- $isSelected := or (ne (toString $values.preset) "Essential") $isEssential (hasKey $values.alerts .alert) }}
+{{- $isDisabled := or (has .alert $values.disabled) (has $origin $values.disabled) (eq (toString (get $change "enabled")) "false") }}
+{{- if and $isSelected (not $isDisabled) }}
 {{- $rules = append $rules (include "redrive.alert" (dict "alert" . "change" $change "labels" $values.alertLabels "runbooks" $values.runbookBaseUrl "console" $console) | fromYaml) }}
 {{- end }}
 {{- end }}
@@ -81,6 +88,9 @@ spec:
 {{- `/pipelines/{{ .Labels.resource_namespace }}/{{ .Labels.pipeline }}{{ if .Value }}` -}}
 {{- include "redrive.alertCausePath" ".Labels" -}}
 {{- `{{ end }}{{ end }}` -}}
+{{- else if eq .alert "RedriveNewOutage" -}}
+{{- `{{ range printf "topk(1, pipeline:redrive_outage:start_time{owner=%q,resource_namespace=~%q})" $labels.owner (or $labels.resource_namespace ".+") | query }}` -}}
+{{- `/pipelines/{{ .Labels.resource_namespace }}/{{ .Labels.pipeline }}{{ end }}` -}}
 {{- else if contains "$labels.replay" .annotations.summary -}}
 {{- `/replays/{{ $labels.resource_namespace }}/{{ $labels.replay }}` -}}
 {{- else if contains "$labels.resource_namespace" (print .annotations.summary .annotations.description) -}}

@@ -18,6 +18,7 @@ const CASES: &[(&str, &[&str])] = &[
     ("admission: {clusterFloor: requireAproval=true}", &["clusterFloor"]),
     ("networkPolicy: {brokers: {ports: []}}", &["networkPolicy", "brokers", "ports"]),
     ("prometheusRule: {alerts: {RedriveDrift: {treshold: 1}}}", &["RedriveDrift", "treshold"]),
+    ("prometheusRule: {preset: essential}", &["prometheusRule", "preset", "All", "Essential"]),
     (
         "replicas: 2\nleaderElection: {enabled: false}",
         &["replicas: more than one operator needs leaderElection.enabled"],

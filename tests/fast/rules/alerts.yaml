@@ -1262,6 +1262,173 @@ tests:
           - labels: 'ALERTS{alertname="RedriveOutage",alertstate="firing",severity="critical",owner="checkout"}'
             value: 1
 
+  # RedriveNewOutage: one pipeline never has a consumer (mails). Two more lose theirs after 90 and 110 minutes
+  # (orders, bills), and a fourth after 200 minutes (parcels).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_build_info{version="1"}'
+        values: '1x210'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '5x210'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0x210'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '5x210'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '1x89 0x120'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '5x210'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '1x109 0x100'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels.queue",role="source"}'
+        values: '5x210'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels.queue",role="source"}'
+        values: '1x199 0x10'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveNewOutage",alertstate="firing"}
+        eval_time: 94m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveNewOutage",alertstate="firing"}
+        eval_time: 97m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveNewOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+      # The page continues until 45 minutes after the last pipeline began to fail.
+      - expr: ALERTS{alertname="RedriveNewOutage",alertstate="firing"}
+        eval_time: 160m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveNewOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveNewOutage",alertstate="firing"}
+        eval_time: 162m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveNewOutage",alertstate="firing"}
+        eval_time: 204m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveNewOutage",alertstate="firing"}
+        eval_time: 207m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveNewOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveOutage",alertstate="firing"}
+        eval_time: 207m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+      - expr: count(ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"})
+        eval_time: 207m
+        exp_samples: [{labels: '{}', value: 4}]
+
+  # One outage reaches another pipeline every 50 minutes.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_build_info{version="1"}'
+        values: '1x210'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '5x170'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0x170'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '5x170'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '1x49 0x120'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '5x170'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '1x99 0x70'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels.queue",role="source"}'
+        values: '5x170'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels.queue",role="source"}'
+        values: '1x149 0x20'
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertname="RedriveNewOutage"}[170m])
+        eval_time: 170m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"})
+        eval_time: 170m
+        exp_samples: [{labels: '{}', value: 4}]
+
+  # A warning that keeps returning (mails) neither pages again nor prevents the page for another pipeline (orders).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_build_info{version="1"}'
+        values: '1x210'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '5x140'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '0x140'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '5x140'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0x9 1x29 0x9 1x29 0x9 1x29 0x9 1x10'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '5x140'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '1x129 0x10'
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertname="RedriveNewOutage"}[134m])
+        eval_time: 134m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveNewOutage",alertstate="firing"}
+        eval_time: 137m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveNewOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+      - expr: count(ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"})
+        eval_time: 137m
+        exp_samples: [{labels: '{}', value: 2}]
+
+  # The second outage starts after RedriveOutage has ended, so only RedriveOutage pages.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_build_info{version="1"}'
+        values: '1x210'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '5x120'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0x69 1x50'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '5x120'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '1x99 0x20'
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertname="RedriveNewOutage"}[120m])
+        eval_time: 120m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveOutage",alertstate="firing"}
+        eval_time: 100m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveOutage",alertstate="firing"}
+        eval_time: 120m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+      - expr: count(ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"})
+        eval_time: 120m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  # The operator is down for two hours, and then reports the same outage.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '5x19 stale _x119 5x20'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0x19 stale _x119 0x20'
+      - series: 'redrive_build_info{version="1"}'
+        values: '1x19 stale _x119 1x20'
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertname="RedriveNewOutage"}[160m])
+        eval_time: 160m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveOutage",alertstate="firing"}
+        eval_time: 139m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+      - expr: count(ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"})
+        eval_time: 160m
+        exp_samples: [{labels: '{}', value: 1}]
+
   # Six dead letters an hour: all messages (orders), all messages among the tests of recovery (mails), and a
   # small share (bills). A single failed batch (parcels) is no lasting outage.
   - interval: 5m

@@ -165,6 +165,48 @@ fn each_team_is_paged_once_for_an_outage_that_needs_it() {
 }
 
 #[test]
+fn lasting_warning_does_not_prevent_one_page_for_the_next_outage() {
+    let mut pipelines = vec![
+        Pipeline { without_consumers: 0..999, ..Pipeline::new("idle", Recovery::Off, 0..0) },
+        // Pipelines without an owner are paged by namespace.
+        Pipeline { owner: "", without_consumers: 0..999, ..Pipeline::new("a", Recovery::Off, 0..0) },
+        Pipeline { owner: "", without_consumers: 100..999, ..Pipeline::new("b", Recovery::Off, 0..0) },
+        // The first outage of another team.
+        Pipeline { without_consumers: 100..999, ..owned_by("billing", Recovery::Off, 0..0) },
+    ];
+    let failing = |number: usize| Pipeline::new(&format!("p{number}"), Recovery::Off, 60 + 2 * number..999);
+    pipelines.extend((0..5).map(failing));
+    let annotations = json!({"alertname": "RedriveNewOutage", "eval_time": "82m", "exp_alerts": [{
+        "exp_labels": {"owner": "checkout", "severity": "critical"},
+        "exp_annotations": {
+            "summary": "New outage in the pipelines of checkout",
+            "description": "Messages are no longer processed in shop/p1, shop/p0. RedriveOutage was already \
+                firing for an earlier problem. Run `redrive status -n shop` to find out why.",
+            "console_url": "https://redrive.example.com/pipelines/shop/p1",
+            "runbook_url": "https://wiki.example.com/runbooks/outage.md#redrivenewoutage",
+        },
+    }]});
+    for preset in ["All", "Essential"] {
+        Incident {
+            pipelines: &pipelines,
+            values: &[&format!("--set=prometheusRule.preset={preset}")],
+            restart: 115..118,
+            minutes: 139,
+            pages: &[
+                (CHECKOUT, 7..140),
+                (r#"alertname="RedriveNewOutage",owner="checkout""#, 80..132),
+                (r#"alertname="RedriveOutage",resource_namespace="shop""#, 7..140),
+                (r#"alertname="RedriveNewOutage",resource_namespace="shop""#, 107..140),
+                (r#"alertname="RedriveOutage",owner="billing""#, 107..140),
+            ],
+            annotations: std::slice::from_ref(&annotations),
+            ..Incident::default()
+        }
+        .check(&format!("lasting-{preset}"));
+    }
+}
+
+#[test]
 fn page_keeps_its_cause_beyond_the_survey_limit_and_outlasts_the_operator() {
     Incident {
         pipelines: &[Pipeline::new("p0", Recovery::WithBreaker, 5..200)],

@@ -9,6 +9,7 @@ mod documented;
 mod expression;
 mod incidents;
 mod outage_model;
+mod preset;
 mod routing;
 mod scaling;
 

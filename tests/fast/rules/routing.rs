@@ -141,6 +141,7 @@ async fn outage_pages_its_team_once_and_mutes_only_its_symptoms() {
     manager.until_received("checkout-pager", "RedriveOutage", 1).await;
 
     for (name, owner, pipeline, receiver) in [
+        ("RedriveNewOutage", "checkout", "", "checkout-pager"),
         ("RedriveOutage", "billing", "", "platform-pager"),
         ("RedriveRetryStorm", "billing", "bills", "platform-chat"),
         ("RedriveOperatorDown", "", "", "platform-pager"),
@@ -174,5 +175,5 @@ async fn outage_pages_its_team_once_and_mutes_only_its_symptoms() {
         .iter()
         .filter(|one| one["receiver"] == "checkout-pager")
         .count();
-    assert_eq!(pages, 3, "the outage, and two alerts about messages at risk");
+    assert_eq!(pages, 4, "two outages, and two alerts about messages at risk");
 }

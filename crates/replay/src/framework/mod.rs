@@ -168,9 +168,10 @@ pub(crate) fn formats_with(
     let known = record_rows(&message.properties).chain(service_row(&message.properties));
     let filter = LazyCell::new(|| HeaderFilter::of(message));
     let is_current = move |row: &&FrameworkFormat| {
+        let applies = |row: &&FrameworkFormat| filter.applies(row, message);
         has_column(row)
-            && filter.applies(row, message)
-            && !writer::is_superseded(row, unordered_rows(message), message)
+            && applies(row)
+            && !writer::is_superseded(row, unordered_rows(message).filter(applies), message)
     };
     known.filter(move |row| has_column(row)).chain(unordered_rows(message).filter(is_current))
 }

@@ -52,13 +52,12 @@ impl FrameworkFormat {
 
     fn has_recorded_failure(&self, message: &Message) -> bool {
         let mut locations = self.error_locations().chain(self.queue_locations());
-        self.records_failures()
-            && self.applies_to(message)
-            && locations.any(|location| location.read(message).is_some())
+        locations.any(|location| location.read(message).is_some())
     }
 }
 
-/// Whether the recorded times show that another of the `rows` has written a later failure.
+/// Whether the recorded times show that another of the `rows`, which all apply to the message, has written a later
+/// failure.
 pub(super) fn is_superseded(
     row: &FrameworkFormat,
     rows: impl Iterator<Item = &'static FrameworkFormat>,

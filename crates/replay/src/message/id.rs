@@ -65,7 +65,7 @@ impl Hash {
     }
 
     fn finish_with(mut self, bytes: &[u8]) -> Digest {
-        self.0.extend((bytes.len() as u64).to_be_bytes());
+        self.0.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
         let mut context = Context::new(&SHA256);
         context.update(&self.0);
         context.update(bytes);
@@ -73,17 +73,17 @@ impl Hash {
     }
 
     fn bytes(&mut self, bytes: &[u8]) {
-        self.0.extend((bytes.len() as u64).to_be_bytes());
-        self.0.extend(bytes);
+        self.0.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
+        self.0.extend_from_slice(bytes);
     }
 
     fn number(&mut self, number: Option<u64>) {
-        self.0.extend([u8::from(number.is_some())]);
-        self.0.extend(number.unwrap_or_default().to_be_bytes());
+        self.0.push(u8::from(number.is_some()));
+        self.0.extend_from_slice(&number.unwrap_or_default().to_be_bytes());
     }
 
     fn text(&mut self, text: Option<&str>) {
-        self.0.extend([u8::from(text.is_some())]);
+        self.0.push(u8::from(text.is_some()));
         self.bytes(text.unwrap_or_default().as_bytes());
     }
 
@@ -135,12 +135,12 @@ impl Hash {
             self.bytes(name.as_bytes());
             self.value(value);
         }
-        self.0.extend([0xFF]);
+        self.0.push(0xFF);
     }
 
     fn value(&mut self, value: &HeaderValue) {
         let mut scalar = |kind: u8, bytes: &[u8]| {
-            self.0.extend([kind]);
+            self.0.push(kind);
             self.bytes(bytes);
         };
         match value {

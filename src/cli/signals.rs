@@ -34,9 +34,9 @@ pub(super) fn interruption() -> Result<impl Future<Output = ()>, SignalError> {
 }
 
 fn stop_signals() -> Result<impl Stream<Item = SignalKind> + Unpin, SignalError> {
-    // A handler would undo `nohup`. Without procfs, only the redirected output indicates it.
+    // A handler would undo `nohup`.
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let has_nohup = ignores_hangup(&status).unwrap_or_else(|| !stdout().is_terminal());
+    let has_nohup = runs_under_nohup(&status, stdout().is_terminal());
     let kinds = [SignalKind::interrupt(), SignalKind::terminate()];
     let listen = |kind| {
         let mut signal = signal(kind).map_err(SignalError)?;
@@ -47,6 +47,11 @@ fn stop_signals() -> Result<impl Stream<Item = SignalKind> + Unpin, SignalError>
         .chain((!has_nohup).then(SignalKind::hangup))
         .map(listen)
         .collect::<Result<stream::SelectAll<_>, _>>()
+}
+
+/// Without `/proc`, as on macOS, the status is empty, and only the redirected output indicates `nohup`.
+fn runs_under_nohup(process_status: &str, prints_to_terminal: bool) -> bool {
+    ignores_hangup(process_status).unwrap_or(!prints_to_terminal)
 }
 
 /// Whether SIGHUP is ignored. It is the lowest bit of the hexadecimal `SigIgn` mask.
@@ -63,5 +68,10 @@ mod tests {
     fn nohup_is_recognised_by_the_ignored_signals() {
         let statuses = ["SigBlk:\t0000\nSigIgn:\t1007\n", "SigIgn:\t1006\nSigCgt:\t0001\n", ""];
         assert_eq!(statuses.map(ignores_hangup), [Some(true), Some(false), None]);
+    }
+
+    #[test]
+    fn nohup_is_assumed_without_proc_only_if_the_output_is_redirected() {
+        assert_eq!([false, true].map(|is_terminal| runs_under_nohup("", is_terminal)), [true, false]);
     }
 }

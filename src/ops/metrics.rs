@@ -48,7 +48,7 @@ impl Default for Metrics {
         build.get_or_create(&[("version", env!("CARGO_PKG_VERSION"))]).set(1);
         registry.register("redrive_build_info", "Version of Redrive", build);
         #[cfg(target_os = "linux")]
-        registry.register_collector(Box::new(super::process_metrics::ProcessMetrics));
+        registry.register_collector(Box::new(super::process_metrics::ProcessMetrics::OWN));
         Self { registry: Arc::new(RwLock::new(registry)), calls, reconciles, leads }
     }
 }

@@ -10,12 +10,18 @@ use prometheus_client::metrics::gauge::ConstGauge;
 
 /// The operating system's metrics of this process, with the names of Prometheus' own clients.
 #[derive(Debug)]
-pub(super) struct ProcessMetrics;
+pub(super) struct ProcessMetrics {
+    directory: &'static str,
+}
+
+impl ProcessMetrics {
+    pub(super) const OWN: Self = Self { directory: "/proc/self" };
+}
 
 impl Collector for ProcessMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder) -> fmt::Result {
         let read = || -> procfs::ProcResult<_> {
-            let process = procfs::process::Process::myself()?;
+            let process = procfs::process::Process::new_with_root(self.directory.into())?;
             let stat = process.stat()?;
             let began = stat.starttime as f64 / procfs::ticks_per_second() as f64;
             let booted = procfs::boot_time_secs()? as f64;
@@ -35,4 +41,26 @@ impl Collector for ProcessMetrics {
 /// Encodes one metric without labels.
 fn one(encoder: &mut DescriptorEncoder, name: &str, help: &str, metric: &impl EncodeMetric) -> fmt::Result {
     metric.encode(encoder.encode_descriptor(name, help, None, metric.metric_type())?)
+}
+
+#[cfg(test)]
+mod tests {
+    use prometheus_client::encoding::text::encode;
+    use prometheus_client::registry::Registry;
+
+    use super::*;
+
+    #[test]
+    fn scrape_omits_the_process_metrics_only_without_proc() {
+        let has_memory = |metrics| {
+            let (mut registry, mut text) = (Registry::default(), String::new());
+            registry.register_collector(Box::new(metrics));
+            encode(&mut text, &registry).unwrap();
+            text.contains("process_resident_memory_bytes")
+        };
+        assert_eq!(
+            [ProcessMetrics::OWN, ProcessMetrics { directory: "/missing" }].map(has_memory),
+            [true, false]
+        );
+    }
 }

@@ -192,6 +192,7 @@ impl DirectReplayPart {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Seek as _;
     use std::os::unix::fs::MetadataExt;
 
     use redrive_replay::message::{Message, Properties};
@@ -250,6 +251,23 @@ mod tests {
 
         let file = archive.path.metadata().unwrap();
         assert_eq!((file.ino(), file.mode() & 0o777), (draft.file.metadata().unwrap().ino(), 0o600));
+        assert_eq!(read_lines(&archive), [json!(["0", 1, false, null]), json!(["1", 2, true, null])]);
+    }
+
+    /// Without `O_TMPFILE`, as on macOS, a draft is a file whose name was removed.
+    #[test]
+    fn draft_that_cannot_be_linked_is_copied() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut draft = draft(directory.path(), &[1, 2]);
+        let mut unlinked = tempfile::NamedTempFile::new_in(&directory).unwrap().into_file();
+        draft.file.rewind().unwrap();
+        io::copy(&mut draft.file, &mut unlinked).unwrap();
+        draft.file = unlinked;
+
+        let archive = create(directory.path(), &draft, &[1, 2]).unwrap();
+
+        assert_eq!(archive.reduce(Vec::new, 2).unwrap(), 2);
+        assert_ne!(archive.path.metadata().unwrap().ino(), draft.file.metadata().unwrap().ino());
         assert_eq!(read_lines(&archive), [json!(["0", 1, false, null]), json!(["1", 2, true, null])]);
     }
 

@@ -1317,7 +1317,7 @@ spec:
                         description: Deliver to one consumer at a time. Default false. Fixed once declared.
                         type: boolean
                       type:
-                        description: 'The queue''s type: quorum (default) or classic. Immutable.'
+                        description: 'The queue''s type: quorum (default) or classic. Immutable. With ownership Shared or External, an existing classic queue needs no type: status.effective.sourceType shows the type that Redrive has found.'
                         enum:
                         - quorum
                         - classic

@@ -6,7 +6,7 @@
 # reason AwaitingApproval. Another user with the right to approve (docs/guides/approve-replays.md) checks the plan,
 # and approves it for a maximum number of messages:
 #
-#   redrive approve orders-after-fix --max-messages 500 --watch
+#   redrive approve orders-after-fix --limit 500 --watch
 #
 # Don't write spec.approval into the manifest. If you apply the manifest again, the approval is kept.
 #

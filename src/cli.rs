@@ -33,6 +33,7 @@ mod export;
 mod framework_file;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod fuzz;
+mod help;
 mod import;
 mod input_files;
 mod inspect;
@@ -40,6 +41,7 @@ mod log;
 mod manifest;
 mod names;
 mod output;
+mod place;
 mod plan;
 mod probe;
 mod queue_access;
@@ -49,7 +51,6 @@ mod replay_worker;
 mod restore;
 mod rules;
 mod schema;
-mod short_help;
 mod signals;
 mod stack;
 mod status;
@@ -92,51 +93,52 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Print the change list: what a RetryPipeline would write to its broker.
-    Plan(Box<plan::PlanArguments>),
-    /// Declare pipelines on RabbitMQ or NATS without an operator, for development.
-    Apply(Box<plan::apply::ApplyArguments>),
-    /// Delete what `redrive apply` has declared.
-    Delete(Box<plan::delete::DeleteArguments>),
-    /// Generate RetryPipeline manifests from the queues in a RabbitMQ vhost.
-    Import(Box<import::ImportArguments>),
-    /// Print the code that a RabbitMQ client needs to work with a pipeline.
-    Client(client::ClientArguments),
-    /// Check the installation, a pipeline, SQS queues or NATS consumers.
-    Check(Box<check::CheckArguments>),
     /// List dead-letter queues, or pipelines and open replays.
     Status(Box<status::StatusArguments>),
     /// Show why the messages in a dead-letter queue have failed.
     Inspect(Box<inspect::InspectArguments>),
+    /// Replay dead letters, or only plan the replay.
+    Replay(Box<replay::ReplayArguments>),
     /// Open the web console for causes and replays.
     Console(Box<console::ConsoleArguments>),
     /// Write dead letters as JSON Lines, and leave them in their queue.
     Export(Box<export::ExportArguments>),
     /// Publish the messages of an export to a queue.
     Restore(Box<restore::RestoreArguments>),
-    /// Replay dead letters, or only plan the replay.
-    Replay(Box<replay::ReplayArguments>),
     /// Approve another user's replay.
     Approve(approve::ApproveArguments),
-    /// End a replay permanently.
-    Cancel(steer::ReplayControlArguments),
     /// Pause a replay.
-    #[command(visible_alias = "pause")]
+    #[command(alias = "pause")]
     Suspend(steer::ReplayControlArguments),
     /// Resume a paused replay, or send its test messages now.
     Resume(steer::ReplayControlArguments),
-    /// Compare a pipeline with its broker immediately.
-    Reconcile(reconcile::ReconcileArguments),
-    /// Print the custom resource definitions (CRDs).
-    Crds(crds::CrdsArguments),
+    /// End a replay permanently.
+    Cancel(steer::ReplayControlArguments),
     /// Print the audit records of a DlqReplay.
     Audit(Box<audit::AuditArguments>),
+    /// Generate RetryPipeline manifests from the queues of RabbitMQ.
+    Import(Box<import::ImportArguments>),
+    /// Show what a RetryPipeline would change on its broker.
+    #[command(name = "diff", alias = "plan")]
+    Plan(Box<plan::PlanArguments>),
+    /// Print the code that a RabbitMQ client needs for a pipeline.
+    Client(client::ClientArguments),
+    /// Check the installation, a pipeline, SQS queues or NATS consumers.
+    Check(Box<check::CheckArguments>),
+    /// Compare a pipeline with its broker immediately.
+    Reconcile(reconcile::ReconcileArguments),
+    /// Declare pipelines without an operator, for development.
+    Apply(Box<plan::apply::ApplyArguments>),
+    /// Delete what the apply command has declared.
+    Delete(Box<plan::delete::DeleteArguments>),
+    /// Print the custom resource definitions (CRDs).
+    Crds(crds::CrdsArguments),
+    /// Run the operator.
+    Controller(Box<controller::ControllerArguments>),
     /// Print a shell completion script for commands and resource names.
     Completion(completion::CompletionArguments),
     /// Print the versions of this binary and of the operator.
     Version(version::VersionArguments),
-    /// Run the operator.
-    Controller(Box<controller::ControllerArguments>),
     /// Run one DlqReplay; the operator's Jobs start it.
     #[command(hide = true)]
     ReplayWorker(Box<replay_worker::ReplayWorkerArguments>),
@@ -302,7 +304,8 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Arguments, cla
     let arguments = verb_first(arguments.into_iter().collect());
     let is_plugin = arguments.first().is_some_and(|name| is_plugin(name));
     let command = if is_plugin { as_plugin(Arguments::command()) } else { Arguments::command() };
-    let command = short_help::with_short_help(command);
+    let lists_all = arguments.iter().any(|argument| *argument == *format!("--{}", help::ALL_FLAG));
+    let command = help::with_help(command, lists_all);
     command.try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches))
 }
 
@@ -330,14 +333,8 @@ fn is_plugin(name: &OsStr) -> bool {
     Path::new(name).file_stem().is_some_and(|name| name == PLUGIN)
 }
 
-/// The same command with `kubectl redrive` instead of `redrive` in its help texts.
 fn as_plugin(command: clap::Command) -> clap::Command {
-    let renamed = |text: &str| text.replace("redrive ", "kubectl redrive ");
-    let command = command.name("kubectl-redrive").bin_name("kubectl redrive");
-    command.mut_subcommands(|one| match one.get_after_help().map(|help| renamed(&help.to_string())) {
-        Some(help) => one.after_help(help),
-        None => one,
-    })
+    command.name(PLUGIN).bin_name("kubectl redrive")
 }
 
 /// Runs a future to completion on a new runtime.
@@ -386,8 +383,8 @@ mod tests {
 
     #[test]
     fn argument_definitions_pass_the_clap_assertions() {
-        Arguments::command().debug_assert();
-        as_plugin(Arguments::command()).debug_assert();
+        help::with_help(Arguments::command(), false).debug_assert();
+        help::with_help(as_plugin(Arguments::command()), true).debug_assert();
     }
 
     #[test]

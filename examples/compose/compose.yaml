@@ -1,6 +1,6 @@
 # RabbitMQ with the topology of ../orders.yaml, for development without Kubernetes. Run in this directory:
 #
-#   redrive plan -f ../orders.yaml -o definitions > definitions.json
+#   redrive diff -f ../orders.yaml -o definitions > definitions.json
 #   docker compose run --rm definitions
 #
 # The second command starts the broker, waits until it runs, and imports the file. The broker continues to run.

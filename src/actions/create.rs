@@ -9,7 +9,7 @@ use serde_json::json;
 use super::cluster::Connected;
 use super::error::ActionError;
 use super::missing::explain_pipeline;
-use crate::resources::{DlqReplay, DlqReplaySpec, InvalidRun, RetryPipeline, Selection};
+use crate::resources::{DlqReplay, DlqReplaySpec, InvalidRun, ReplayFrom, RetryPipeline, Selection};
 
 /// The longest name of a DlqReplay.
 const MAX_NAME: usize = 63;
@@ -63,6 +63,18 @@ pub(crate) async fn create(
             }
             result => return Ok(result?),
         }
+    }
+}
+
+/// The deadline can't change after the plan, so it follows the depth of the pipeline's dead-letter queue.
+pub(crate) async fn derive_deadline(cluster: &Connected, spec: &mut DlqReplaySpec) {
+    let Ok(pipeline) = cluster.api::<RetryPipeline>().get(&spec.pipeline_ref.name).await else { return };
+    let depth = pipeline.status.as_ref().and_then(|status| status.dead_letter_queue());
+    if let Some(depth) = depth.filter(|_| spec.from() == (ReplayFrom::DeadLetter {})) {
+        spec.derive_deadline(
+            depth.total().unsigned_abs(),
+            &pipeline.spec.replay_policy.clone().unwrap_or_default(),
+        );
     }
 }
 

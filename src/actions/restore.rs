@@ -1,5 +1,6 @@
 //! Checks an export, and appends its messages to a queue. A record that its log still has is reopened instead.
 
+mod duplicates;
 mod error;
 mod file;
 mod messages;

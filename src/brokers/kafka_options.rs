@@ -22,6 +22,9 @@ pub(crate) struct KafkaOptions {
     /// It is never stored, so that a Secret can't name a local file.
     #[serde(skip)]
     pub(crate) ledger_file: Option<PathBuf>,
+    /// The directory in which commands remember the names of ledger topics. It is never stored either.
+    #[serde(skip)]
+    pub(crate) ledger_names: Option<PathBuf>,
     /// If it is empty, names and ledgers show which topics have dead letters.
     pub(crate) dead_letter_topics: BTreeSet<String>,
 }

@@ -19,7 +19,7 @@ use crate::brokers::interface::Capabilities;
 use crate::resources::{DlqReplaySpec, ReplayOperation};
 
 const AFTER_HELP: &str = "\
-The approval is valid only for this plan and for at most --max-messages
+The approval is valid only for this plan and for at most --limit
 messages. You can't change or withdraw it, but `redrive cancel NAME` ends the
 replay.
 
@@ -34,12 +34,7 @@ To request a replay: redrive replay PIPELINE
 Exit codes:
   0  approved; with --watch: all selected messages were moved
   1  an error, or you did not approve
-  3, 4, 6, 7  with --watch: as for `redrive replay`
-
-Examples:
-  redrive approve orders-20261129-220000
-  redrive approve orders-20261129-220000 \\
-      --max-messages 10 --comment \"small batch first\" --watch";
+  3, 4, 6, 7  with --watch: as for `redrive replay`";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -49,7 +44,7 @@ pub(super) struct ApproveArguments {
     name: String,
 
     /// Maximum number of messages to move or delete. Default: all that the plan selects.
-    #[arg(long, visible_alias = "limit", value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..))]
+    #[arg(long = "limit", visible_alias = "max-messages", value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..))]
     max_messages: Option<i64>,
 
     /// Comment to store with the approval.

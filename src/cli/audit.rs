@@ -27,13 +27,7 @@ and result. docs/reference/replayhistory.md lists these fields.
 
 Exit codes:
   0  the records were printed
-  1  an error, or there are no records
-
-Examples:
-  redrive audit -n shop
-  redrive audit orders-after-fix -n shop
-  redrive audit orders-after-fix -n shop \\
-      --broker http://auditor@rabbit:15672 --audit-vhost redrive";
+  1  an error, or there are no records";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

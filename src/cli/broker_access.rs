@@ -42,9 +42,9 @@ static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
 /// Flags for a broker and a user on it.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct BrokerAccess {
-    /// The broker. For RabbitMQ: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL. For
-    /// Kafka: kafka://HOST:PORT. For Amazon SQS: sqs://REGION, or a queue's URL or ARN. For NATS: nats://HOST:PORT or
-    /// tls://HOST:PORT, with commas between servers.
+    /// RabbitMQ's management UI as http://USER@HOST:15672, or kafka://HOST:PORT, sqs://REGION or nats://HOST:PORT.
+    /// RabbitMQ also accepts an AMQP URL, and Amazon SQS a queue's URL or ARN. For NATS with TLS, write
+    /// tls://HOST:PORT. Separate several servers of NATS with commas.
     #[arg(long, visible_alias = "broker-uri", value_name = "URI", help_heading = "Broker")]
     broker: Option<String>,
 

@@ -1,4 +1,4 @@
-//! `redrive plan --capacity`: memory and disk of the retry queues and the DLQ.
+//! `redrive diff --capacity`: memory and disk of the retry queues and the DLQ.
 //!
 //! The number of queued messages is the arrival rate times the time in the queue (Little's law). The cost per message
 //! comes from RabbitMQ's documentation of quorum queues ("Resources that Quorum Queues Use"): at least 32 bytes of

@@ -50,15 +50,7 @@ starts a replay worker's pod there, which reads no queue, and deletes it again.
 Exit codes:
   0  no problem was found
   1  an error
-  2  a problem was found, such as a pipeline that is not Ready
-
-Examples:
-  redrive check
-  redrive check orders
-  redrive check --broker sqs://eu-west-1 --queue orders
-  redrive check --broker nats://localhost:4222 --queue ORDERS/billing
-  redrive check orders --broker http://ann@localhost:15672 \\
-      --password-file ./password";
+  2  a problem was found, such as a pipeline that is not Ready";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

@@ -31,14 +31,7 @@ code that reports errors.
 Where to insert the code:
 ",
     env!("CARGO_PKG_REPOSITORY"),
-    "/blob/main/docs/reference/frameworks.md
-
-Examples:
-  redrive client orders --for celery
-  redrive client -f orders.yaml --for spring-boot
-  redrive client --work-queue emails --dlq emails.dead --for pika
-  redrive client orders --for pika --without-cause
-  redrive client orders --for generic"
+    "/blob/main/docs/reference/frameworks.md"
 );
 
 const EXTERNAL_NOTE: &str = "\
@@ -234,7 +227,7 @@ fn from_file(file: &str, pipeline: Option<&str>) -> Result<RetryPipelineSpec, Co
 
 async fn from_cluster(cluster: &Cluster, pipeline: &str) -> Result<RetryPipelineSpec, CommandError> {
     let cluster = cluster.connect().await?;
-    Ok(get_pipeline(&cluster, pipeline).await?.spec)
+    Ok(get_pipeline(&cluster, pipeline).await?.resolved_spec().into_owned())
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use kube::core::NamespaceResourceScope;
 use serde::de::DeserializeOwned;
 
 use super::cluster::{Cluster, answered};
+use super::help::with_help;
 use super::output::OutputError;
 use super::{Arguments, CommandOutcome, fail, print};
 use crate::resources::{DlqReplay, RetryPipeline};
@@ -27,13 +28,9 @@ const TIME_LIMIT: Duration = Duration::from_secs(2);
 const MOST_NAMES: u32 = 500;
 
 const AFTER_HELP: &str = "\
-Add one of these lines to the configuration of your shell:
-  source <(redrive completion bash)
-  source <(redrive completion zsh)
-  redrive completion fish | source
-
-They complete the command `redrive`. To complete the kubectl plugin, save the
-script for `kubectl` on the PATH as the executable kubectl_complete-redrive.";
+Add one of the examples to the configuration of your shell. It completes the
+command `redrive`. To complete the kubectl plugin, save the script for `kubectl`
+on the PATH as the executable kubectl_complete-redrive.";
 
 /// kubectl passes the words after the plugin's name, and reads candidates in the format of fish.
 const KUBECTL_SCRIPT: &str = "#!/bin/sh\nREDRIVE_COMPLETE=fish exec kubectl-redrive -- redrive \"$@\"\n";
@@ -70,7 +67,9 @@ pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
 /// Prints completions and exits the process if a shell has requested them.
 pub(super) fn answer_shell() {
     // Includes the cluster flags, which may precede the subcommand.
-    CompleteEnv::with_factory(|| Cluster::augment_args(Arguments::command())).var(VARIABLE).complete();
+    CompleteEnv::with_factory(|| Cluster::augment_args(with_help(Arguments::command(), true)))
+        .var(VARIABLE)
+        .complete();
 }
 
 /// Completes the name of a pipeline.

@@ -34,13 +34,7 @@ once. Ctrl-C stops the console; the replays of a cluster continue.
 It shows the pipelines of all namespaces that you may read, or those of
 --namespace. With --broker it needs no cluster, and shows the queues of that
 broker, read-only unless you add --allow-writes. It reads an SQS queue only when
-you press a button.
-
-Examples:
-  redrive console
-  redrive console --broker sqs://eu-west-1
-  redrive console --broker nats://localhost:4222
-  redrive console --broker http://ann@localhost:15672 --password-file ./password";
+you press a button.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

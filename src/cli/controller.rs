@@ -147,7 +147,8 @@ struct ControllerReplayArguments {
     replay_pod_template: Option<WorkerPodTemplate>,
 
     /// The vhost of the stream redrive.audit, which keeps a record of each moved message. With a Secret for Kafka or
-    /// NATS, the name of a topic or a stream. Without it, workers write the records to standard output only.
+    /// NATS, the name of a topic or a stream. Without it, workers write the records to standard output and to the
+    /// status of the DlqReplay.
     #[arg(
         long,
         visible_alias = "audit-topic",

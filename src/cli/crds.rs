@@ -7,7 +7,6 @@ use super::{CommandOutcome, fail, print};
 use crate::resources::crds;
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example: redrive crds | kubectl apply --server-side -f -")]
 pub(super) struct CrdsArguments {
     /// Write one file for each kind to this directory. It is created if it is missing.
     #[arg(long, visible_alias = "output", value_name = "DIR")]

@@ -33,12 +33,7 @@ record the failure. With replayPolicy.preset OnCall, or with --broker and
 Exit codes:
   0  the export has all selected messages, each with its body and all headers
   1  an error
-  2  the export may lack messages, bodies or headers: see the summary
-
-Examples:
-  redrive export orders --older-than 6d > orders.jsonl
-  redrive export --broker http://ann@localhost:15672 --vhost shop \\
-    --queue orders.dead --password-file ./password > orders.jsonl";
+  2  the export may lack messages, bodies or headers: see the summary";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

@@ -37,10 +37,13 @@ The command recognises three structures:
   deadLetter.ownership External, and changes neither queue.
 
 If consumers publish failed messages themselves, the command finds their queue
-by its name, such as jobs_error. Name any other with --dead-letter-queue.
+by its name, such as jobs_error. Name any other with --dlq.
 
 Consumers, traffic, bindings, TTLs and names show which queue is the work queue.
 If they contradict each other, the queue is reported: name it with --work-queue.
+
+A manifest gets deadLetter.survey: true if the broker shows that regular reads
+of its dead-letter queue are safe. The operator then reports the causes.
 
 Comments above each manifest list what applying it would change on the broker.
 Standard error lists the other queues with dead-lettering, each with the reason
@@ -52,15 +55,7 @@ Exit codes:
   1  an error: wrong arguments, a broker or file that can't be read, or files
      that can't be written
   2  some queues can't be imported, or applying a manifest would change queues
-     or routing
-
-Examples:
-  redrive import --vhost /shop --broker http://admin@rabbit:15672 \\
-      -n shop > pipelines.yaml
-  redrive import --vhost /shop --broker http://admin@rabbit:15672 \\
-      --queue 'orders.*' --dir pipelines/
-  redrive import -f definitions.json --vhost /shop -n shop > pipelines.yaml
-  redrive plan -f pipelines.yaml --broker http://admin@rabbit:15672";
+     or routing";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -86,7 +81,7 @@ pub(super) struct ImportArguments {
 
     /// Write an External pipeline for this work queue and this dead-letter queue. Repeat it for several. The
     /// first DLQ of a work queue is its main DLQ.
-    #[arg(long = "dead-letter-queue", value_name = "WORK_QUEUE=DLQ", value_parser = queue_pair)]
+    #[arg(long = "dlq", visible_alias = "dead-letter-queue", value_name = "WORK_QUEUE=DLQ", value_parser = queue_pair)]
     dead_letter_queues: Vec<(String, String)>,
 
     /// Write deadLetter.ownership External even for queues that Redrive could adopt.
@@ -138,6 +133,8 @@ struct ImportRequest {
     namespace: String,
     broker: Broker,
     cluster_id: String,
+    /// Whether the vhost is read from the broker instead of a file.
+    is_live: bool,
 }
 
 impl ImportRequest {
@@ -185,6 +182,7 @@ impl ImportSettings {
                 .collect(),
             dead_letter_queues: arguments.dead_letter_queues,
             prefers_external: arguments.external,
+            is_live: arguments.file.is_none(),
             namespace: arguments.cluster.default_namespace()?.name,
             broker: reference,
             cluster_id: arguments
@@ -317,7 +315,11 @@ fn describe(
             .flatten()
             .collect();
         described.remarks.extend(warnings.iter().map(|text| format!("Warning: {text}")));
-        match ImportedManifest::new(&described, &text::comments(&described), &wanted.vhost, &wanted.broker) {
+        // A definitions file shows neither consumers nor the broker's version.
+        let is_unconsumed = clients.consumers.get(&described.pipeline.dlq).is_none_or(|count| *count == 0);
+        let has_survey =
+            wanted.is_live && is_unchanged && is_unconsumed && vhost.allows_survey(&described.pipeline.dlq);
+        match ImportedManifest::new(&described, &text::comments(&described), wanted, has_survey) {
             Ok(manifest) => written.push(ImportedManifest { warnings, ..manifest }),
             Err(error) => found.unfit.push(UnfitQueue {
                 queue: described.pipeline.spec.source.queue.clone(),

@@ -60,17 +60,7 @@ REDRIVE_BROKER_PASSWORD. Without either, let the operator read the queue:
 Exit codes:
   0  the queue was read
   1  an error, or no message in the queue matches --cause, --message-id or
-     --search
-
-Examples:
-  redrive inspect --broker http://ann@localhost:15672 --vhost shop \\
-    --queue orders.dead --password-file ./password
-  redrive inspect --broker kafka://localhost:9092 --queue orders-dlt
-  redrive inspect --broker sqs://eu-west-1 --queue orders-dlq
-  redrive inspect --broker nats://localhost:4222 --queue ORDERS/billing
-  redrive inspect orders
-  redrive inspect orders --search 4711
-  redrive inspect orders --quarantine poison --samples 3 --show-bodies";
+     --search";
 
 /// The warning for a queue that was read without its lock.
 const UNLOCKED: &str =

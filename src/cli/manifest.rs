@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::fmt;
 
 use redrive_topology::names;
+use redrive_topology::observed::Observed;
 use redrive_topology::spec::Identity;
 use redrive_topology::validate::{self, Pipeline};
 use serde::Serialize;
@@ -100,7 +101,7 @@ impl Manifest {
     pub(super) fn refuse_without_topology(&self, feature: &str) -> Option<ManifestProblem> {
         let words = (!self.spec.broker.has_topology()).then_some(self.spec.broker.capabilities().words)?;
         Some(self.problem(format!(
-            "{feature} does not apply to the pipeline {:?}, which is on {}: leave it out. `redrive plan -f FILE` prints what it needs",
+            "{feature} does not apply to the pipeline {:?}, which is on {}: leave it out. `redrive diff -f FILE` prints what it needs",
             self.name, words.product
         )))
     }
@@ -122,7 +123,18 @@ impl Manifest {
 
     /// Validates the spec and returns the pipeline with this identity.
     pub(super) fn pipeline(&self, identity: Identity) -> Result<Pipeline, Vec<validate::Problem>> {
-        let pipeline = validate::validate(identity, self.spec.to_topology())?;
+        self.pipeline_in(&Observed::default(), identity)
+    }
+
+    /// As [`Self::pipeline`], with the type of the existing work queue if the spec allows it.
+    pub(super) fn pipeline_in(
+        &self,
+        vhost: &Observed,
+        identity: Identity,
+    ) -> Result<Pipeline, Vec<validate::Problem>> {
+        let resolved = self.spec.with_source_type(self.spec.existing_source_type(vhost));
+        let pipeline = validate::validate(identity.clone(), resolved.to_topology())
+            .or_else(|_| validate::validate(identity, self.spec.to_topology()))?;
         self.spec.recovery_settings(&pipeline)?;
         Ok(Pipeline { pauses_retries: self.spec.breaker_mode() == Some(BreakerMode::ForceOpen), ..pipeline })
     }

@@ -1,4 +1,4 @@
-//! `redrive plan`: previews what a RetryPipeline would create or change on its broker.
+//! `redrive diff`: previews what a RetryPipeline would create or change on its broker.
 //! It never writes to a broker.
 
 pub(super) mod apply;
@@ -50,13 +50,6 @@ REDRIVE_BROKER_CA replace --broker and --ca. For a pipeline on Kafka it reads no
 broker, and prints KafkaTopic manifests for Strimzi. For one on SQS it prints
 the IAM policy that the pipeline needs. For one on NATS it lists the streams,
 and with --broker also what can be lost.
-
-Examples:
-  redrive plan -f orders.yaml
-  kubectl get retrypipeline orders -o yaml |
-    redrive plan -f - --broker http://admin@rabbit:15672
-  redrive plan -f orders.yaml --capacity --rate 50/s \\
-      --message-size 4KiB --failure-percent 5
 
 JSON and YAML output have the apiVersion plan.redrive.dev/v1 and the fields
 outcome, pipelines, kafkaPipelines, sqsPipelines, natsPipelines, skipped and
@@ -133,7 +126,7 @@ enum PlanOutput {
     Asyncapi,
 }
 
-/// Why the flags of `redrive plan` are invalid.
+/// Why the flags of `redrive diff` are invalid.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PlanFlagError {
     #[error("--details applies only to text: remove it, or remove --output")]

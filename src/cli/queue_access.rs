@@ -11,6 +11,7 @@ use super::broker_access::{BrokerAccess, refuse_flags};
 use super::cluster::{Cluster, ClusterError, get_pipeline};
 use super::escape::clean;
 use super::framework_file::FrameworkFile;
+use super::place::source;
 use super::signals::stop_on_signals;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::leased_read::describe_effects;
@@ -34,8 +35,8 @@ pub(super) enum QueueAccessError {
     Pipeline(#[from] ClusterError),
     #[error("{source}\nFor a queue without a pipeline, write --queue {}", clean(.name))]
     QueueAsPipeline { name: String, source: Box<QueueAccessError> },
-    #[error("{flag}: {source}")]
-    NotInPipeline { flag: &'static str, source: ReadableQueueError },
+    #[error(transparent)]
+    NotInPipeline(ReadableQueueError),
 }
 
 /// A failed scan, with what the user needs to correct the connection.
@@ -52,11 +53,16 @@ pub(super) struct QueueArguments {
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
 
-    /// Use the quarantine queue of this category instead of the dead-letter queue. Only on RabbitMQ.
+    /// The pipeline's queue: dead-letter, quarantine:CATEGORY, parking-lot or queue:NAME. Default: dead-letter.
+    #[arg(long, value_name = "PLACE", value_parser = source, requires = "pipeline")]
+    #[arg(conflicts_with_all = ["quarantine", "parking_lot", "queue"])]
+    from: Option<ReplayFrom>,
+
+    /// An alias for the place quarantine:CATEGORY.
     #[arg(long, value_name = "CATEGORY", requires = "pipeline", conflicts_with = "parking_lot")]
     quarantine: Option<String>,
 
-    /// Use the parking lot instead of the dead-letter queue. Only on RabbitMQ.
+    /// An alias for the place parking-lot.
     #[arg(long, requires = "pipeline")]
     parking_lot: bool,
 
@@ -106,6 +112,17 @@ pub(super) struct ChosenQueue {
 }
 
 impl QueueArguments {
+    /// The queue of the pipeline that the flags name.
+    fn place(&self) -> ReplayFrom {
+        match (&self.from, self.quarantine.clone(), self.queue.clone()) {
+            (Some(place), ..) => place.clone(),
+            (_, Some(category), _) => ReplayFrom::Quarantine(Category { category }),
+            (.., Some(name)) => ReplayFrom::Queue(TargetQueue { name }),
+            _ if self.parking_lot => ReplayFrom::ParkingLot {},
+            _ => ReplayFrom::DeadLetter {},
+        }
+    }
+
     /// Finds the queue, reaches its broker, and lets `check` refuse it.
     pub(super) async fn find(
         &self,
@@ -124,25 +141,16 @@ impl QueueArguments {
             }
             let cluster = cluster.connect().await.map_err(|error| or_queue(error.into()))?;
             let pipeline = get_pipeline(&cluster, name).await.map_err(|error| or_queue(error.into()))?;
-            let (flag, from) = match self.quarantine.clone() {
-                Some(category) => ("--quarantine", ReplayFrom::Quarantine(Category { category })),
-                None if self.parking_lot => ("--parking-lot", ReplayFrom::ParkingLot {}),
-                None => (
-                    "--queue",
-                    self.queue
-                        .clone()
-                        .map_or(ReplayFrom::DeadLetter {}, |name| ReplayFrom::Queue(TargetQueue { name })),
-                ),
-            };
-            let originals = pipeline.spec.originals_queue();
-            let originals = originals.filter(|name| {
-                self.queue.as_ref() == Some(name) && !pipeline.dead_letter_queues().contains(&name.as_str())
+            let from = self.place();
+            let originals = pipeline.spec.originals_queue().filter(|name| {
+                matches!(&from, ReplayFrom::Queue(queue) if queue.name == *name)
+                    && !pipeline.dead_letter_queues().contains(&name.as_str())
             });
             let from = if originals.is_some() { ReplayFrom::DeadLetter {} } else { from };
             let mut queue = match ReadableQueue::of_pipeline(&cluster, &pipeline, &from).await {
                 Ok(queue) => ReadableQueue { name: originals.unwrap_or(queue.name), ..queue },
                 Err(ReadableQueueError::Cluster(error)) => return Err(error.into()),
-                Err(source) => return Err(QueueAccessError::NotInPipeline { flag, source }.into()),
+                Err(source) => return Err(QueueAccessError::NotInPipeline(source).into()),
             };
             check(&mut queue)?;
             Ok((queue, access.reach(&cluster, &pipeline).await?, Some(pipeline)))
@@ -200,8 +208,7 @@ impl QueueAccess {
 
     /// False for the other queues of a pipeline, such as its parking lot.
     pub(super) fn is_dead_letter_queue(&self) -> bool {
-        let QueueArguments { pipeline, quarantine, parking_lot, queue, .. } = &self.source;
-        pipeline.is_none() || quarantine.is_none() && !parking_lot && queue.is_none()
+        self.source.pipeline.is_none() || self.source.place() == (ReplayFrom::DeadLetter {})
     }
 
     /// An `export` or a `restore` of `name`, which is the dead-letter `queue` or another queue of its pipeline.
@@ -234,9 +241,12 @@ impl QueueAccess {
             let command = access.command("replay", &queue.vhost, &queue.name).with(file).with(key);
             return command.with_switch("--allow-unknown-settings", self.allow_unknown_settings);
         };
-        let quarantine = self.source.quarantine.as_ref().map(|category| format!("quarantine:{category}"));
-        let from = quarantine.or_else(|| self.source.parking_lot.then(|| "parking-lot".to_owned()));
-        let from = from.or_else(|| self.source.queue.as_ref().map(|name| format!("queue:{name}")));
+        let from = match self.source.place() {
+            ReplayFrom::DeadLetter {} => None,
+            ReplayFrom::Quarantine(Category { category }) => Some(format!("quarantine:{category}")),
+            ReplayFrom::ParkingLot {} => Some("parking-lot".to_owned()),
+            ReplayFrom::Queue(TargetQueue { name }) => Some(format!("queue:{name}")),
+        };
         SuggestedCommand::new(&["replay", pipeline])
             .with(cluster.flags())
             .with(from.map(|from| ("--from", from)))

@@ -31,13 +31,14 @@ pub(super) use search::ReplaySearchError;
 use self::batch::BatchArguments;
 use self::direct::DirectArguments;
 use self::edit::EditArguments;
-use self::flags::{QueueOrExchange, moment};
+use self::flags::{moment, replay_rate};
 use self::follow::{Screen, Until};
 use self::selection::SelectionArguments;
 use self::short_text::TextLength;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::output::OutputFormat;
+use super::place::QueueOrExchange;
 use super::{CommandError, CommandOutcome, fail, print, print_problem};
 use crate::actions;
 use crate::brokers::interface::Capabilities;
@@ -63,19 +64,7 @@ Exit codes:
 
 Ctrl-C ends a replay with --queue. To end another one: redrive cancel NAME
 With --selector or --all, Ctrl-C deletes the replays that have not started, and
-the exit code is that of the worst result.
-
-Examples:
-  redrive replay --broker http://ann@localhost:15672 --queue orders.dead
-  redrive replay orders --dry-run
-  redrive replay orders --limit 10 --watch \\
-      --justification \"10 of ORD-1123, fixed in 4.2.1\"
-  redrive replay orders --header x-tenant-id=42 --rate 20 --print \\
-      --justification \"tenant 42 asked\"
-  redrive replay orders --message-id order-4711 --patch-file fix.json \\
-      --justification \"typo in the currency\"
-  redrive replay --selector team=payments \\
-      --justification \"the database is back\"";
+the exit code is that of the worst result.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -106,16 +95,16 @@ pub(super) struct ReplayArguments {
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t, hide_possible_values = true)]
     output: OutputFormat,
 
-    /// Show the plan and the progress until the replay has ended, even while it waits for approval.
+    /// Show the plan and the progress without asking, until the replay has ended. It also waits for an approval.
     #[arg(long, conflicts_with = "wait")]
     watch: bool,
 
-    /// Show the plan and the progress without asking, until the replay has ended or needs approval.
+    /// As --watch, but exit with 5 instead of waiting for an approval.
     #[arg(long)]
     wait: bool,
 
-    /// Create nothing, and follow the pipeline's open replay, or the replay with this name.
-    #[arg(long, conflicts_with_all = ["pipelines", "name", "print", "watch", "yes"])]
+    /// As --watch, but for an existing replay: the pipeline's open replay, or the replay with this name.
+    #[arg(long, conflicts_with_all = ["pipelines", "name", "print", "yes"])]
     follow: bool,
 
     /// Show the whole plan, even on a terminal.
@@ -143,10 +132,10 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     from: Option<QueueOrExchange>,
 
-    /// The target: work-queue, origin, quarantine:CATEGORY, parking-lot, queue:NAME, exchange:NAME or discard. Kafka
-    /// and SQS have only work-queue, queue:NAME and discard. On Kafka, topic:NAME means queue:NAME. On SQS also
-    /// function:NAME, and without a pipeline a URL or an ARN. On NATS only work-queue, which is the consumer, or
-    /// discard. Default: work-queue.
+    /// The target, such as discard or queue:NAME. RabbitMQ has work-queue, origin, quarantine:CATEGORY, parking-lot,
+    /// queue:NAME, exchange:NAME and discard. Kafka and SQS have work-queue, queue:NAME and discard. On Kafka,
+    /// topic:NAME means queue:NAME. SQS also has function:NAME, and without a pipeline a URL or an ARN. NATS has
+    /// discard, and work-queue, which is the consumer. Default: work-queue.
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     to: Option<QueueOrExchange>,
 
@@ -182,8 +171,8 @@ pub(super) struct ReplayArguments {
     #[command(flatten)]
     edit: EditArguments,
 
-    /// Messages per second. Default: 10, more for a discard.
-    #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
+    /// Messages per second, such as 50 or 50/s. Default: 10, more for a discard.
+    #[arg(long, value_name = "N/s", value_parser = replay_rate, help_heading = "Pace")]
     rate: Option<i32>,
 
     /// Test each cause with a few messages, speed up to --rate while they succeed, and slow down when they fail again.
@@ -201,7 +190,7 @@ pub(super) struct ReplayArguments {
     pause: Option<Duration>,
 
     /// Start at this rate and increase it step by step, up to --rate.
-    #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
+    #[arg(long, value_name = "N/s", value_parser = replay_rate, help_heading = "Pace")]
     ramp_from: Option<i32>,
 
     /// How long each step lasts.
@@ -291,7 +280,8 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "IMAGE", help_heading = "Time")]
     after_release: Option<String>,
 
-    /// Maximum duration, from the first message. Default: 1h.
+    /// Maximum duration, from the first message. Default: 1h, and longer for a large replay that you confirm on a
+    /// terminal.
     #[arg(long, value_name = "DURATION", help_heading = "Time")]
     deadline: Option<Duration>,
 

@@ -1,6 +1,7 @@
 //! `redrive restore`: publishes the messages of an export to a queue.
 
 mod command_error;
+mod duplicates;
 mod unfinished;
 
 use std::collections::BTreeSet;
@@ -30,9 +31,11 @@ The command checks the whole file, and then adds its messages, in order, to the
 end of the pipeline's dead-letter queue or of --queue. The queue must exist. The
 command refuses an export that lacks lines, bodies or headers, or whose lines
 differ from their fingerprints. On RabbitMQ it waits for a replay or another
-reader of the queue. If you run it twice, the queue has each message twice. From
-the archive of a killed replay, it restores only the messages that the audit
-file lists.
+reader of the queue. From the archive of a killed replay, it restores only the
+messages that the audit file lists.
+
+On a terminal, it asks before it adds messages that a queue of RabbitMQ already
+has. In a script, and on SQS and NATS, a second run adds each message again.
 On Kafka a record that the topic still has is reopened in the ledger instead,
 so a second run changes nothing.
 SQS keeps the order only within FIFO groups.
@@ -40,15 +43,10 @@ On NATS the messages go to the dead-letter queue of STREAM/CONSUMER.
 
 Exit codes:
   0  the broker has confirmed all messages
-  1  an error; it names the line from which to continue, if any was published
-
-Examples:
-  redrive restore orders.jsonl orders
-  redrive restore orders.jsonl --broker http://ann@localhost:15672 \\
-    --vhost shop --queue orders.dead";
+  1  an error; it names the line from which to continue, if any was published";
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = AFTER_HELP)]
+#[command(after_help = AFTER_HELP, mut_arg("from", |place| place.long("to")))]
 pub(super) struct RestoreArguments {
     /// The output of redrive export, plain or compressed with gzip, or - for standard input.
     file: String,
@@ -95,13 +93,7 @@ pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
 }
 
 async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, CommandError> {
-    if arguments
-        .accept_loss
-        .iter()
-        .any(|exit| matches!(exit, ExitArgument::Rejection | ExitArgument::DlqOverflow))
-    {
-        return Err(RestoreCommandError::AcceptsRejection.into());
-    }
+    refuse_inapplicable_risks(&arguments.accept_loss)?;
     let (file, undeleted_lines) = open_file(arguments)?;
     let (mut queue, broker, pipeline) =
         arguments.queue.find(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
@@ -138,6 +130,11 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
 
     stop_on_signals(chosen.stop.clone())?;
     let total = checked.totals.messages;
+    let confirmed = duplicates::confirm(&mut restore, &chosen, total).await;
+    if !matches!(confirmed, Ok(true)) {
+        restore.close().await;
+        return Err(confirmed.map_or_else(CommandError::from, |_| RestoreCommandError::NotConfirmed.into()));
+    }
     let result = publish(&mut restore, &chosen, &arguments.accept_loss, total).await;
     let progress = restore.close().await;
     match result {
@@ -151,6 +148,13 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
             let progress = progress.describe_stop(chosen.capabilities().words);
             Err(RestoreCommandError::Stopped { source: Box::new(explain(error)), progress }.into())
         }
+    }
+}
+
+fn refuse_inapplicable_risks(accepted: &[ExitArgument]) -> Result<(), RestoreCommandError> {
+    match accepted.iter().any(|exit| matches!(exit, ExitArgument::Rejection | ExitArgument::DlqOverflow)) {
+        true => Err(RestoreCommandError::AcceptsRejection),
+        false => Ok(()),
     }
 }
 

@@ -40,13 +40,7 @@ what each stream can lose, and the consumers without a dead-letter queue.
 Exit codes:
   0  the list is printed
   1  an error
-  2  with --broker: some vhosts, queues, topics or streams could not be read
-
-Examples:
-  redrive status --broker amqp://ann@localhost/shop
-  redrive status --broker sqs://eu-west-1
-  redrive status --broker nats://localhost:4222
-  redrive status -n shop --watch";
+  2  with --broker: some vhosts, queues, topics or streams could not be read";
 
 /// The maximum number of table rows on a terminal.
 const MAX_ROWS: usize = 15;

@@ -109,9 +109,8 @@ impl ConsoleReplay {
         if ledger.admin_commands.is_some() {
             warnings.push(match &ledger.file {
                 Some(file) => format!("{ONLY_THIS_MACHINE} The ledger is the file {file:?}"),
-                None => {
-                    "to keep the ledger only on this machine, start the console with --ledger FILE".to_owned()
-                }
+                None => "to keep the ledger only on this machine, start the console with --ledger-file FILE"
+                    .to_owned(),
             });
         }
         warnings.extend(ledger.copy_note());
@@ -160,6 +159,7 @@ impl ConsoleReplay {
         ))
         .await;
         let mut direct = direct.map_err(|error| self.explain(&error, words))?;
+        direct.extend_deadlines();
         let mut warnings = direct.unplanned.warnings(SettingNames::Form(source.capabilities().kind), words);
         warnings.extend(direct.unplanned.describe_above_limit(words));
         warnings.extend(

@@ -1,4 +1,4 @@
-//! `redrive plan --broker` against real brokers: start them with `hack/dev up` and
+//! `redrive diff --broker` against real brokers: start them with `hack/dev up` and
 //! name them with `eval "$(hack/dev env)"`.
 
 mod status;

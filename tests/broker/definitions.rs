@@ -1,4 +1,4 @@
-//! The output of `redrive plan -o definitions`, loaded by a broker that no operator manages.
+//! The output of `redrive diff -o definitions`, loaded by a broker that no operator manages.
 
 use lapin::options::BasicRejectOptions;
 use rstest::rstest;

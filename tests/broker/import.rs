@@ -35,7 +35,7 @@ fn import(vhost: &Vhost, arguments: &[&str]) -> Ended {
     redrive(&all, "")
 }
 
-/// The steps of `redrive plan` for these manifests, except those that every pipeline adds: ownership markers and the
+/// The steps of `redrive diff` for these manifests, except those that every pipeline adds: ownership markers and the
 /// exchange for replays.
 fn planned(vhost: &Vhost, manifests: &str) -> Vec<String> {
     let uri = uri(vhost.version);

@@ -12,6 +12,7 @@ use redrive::replay::message::HeaderValue;
 use redrive::topology::model::QueueType::{self, Classic, Quorum};
 
 use crate::command::{Ended, feed, redrive};
+use crate::read_safety::answer_on_terminal;
 use crate::readable_queue::{fill, readable};
 use crate::support::Version::V43;
 use crate::support::{Vhost, header, in_vhost, open_channel};
@@ -63,6 +64,23 @@ async fn restored_dead_letter_equals_the_exported_one_and_is_not_copied_by_cc() 
         headers.insert("x-redrive-arrival-exchange".to_owned(), HeaderValue::from("amq.fanout"));
         headers.insert("x-redrive-arrival-key".to_owned(), HeaderValue::from("work"));
         assert_eq!((new.properties, new.body, v.ready("work").await), (old.properties, old.body, 0));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn second_restore_on_a_terminal_adds_only_what_the_user_confirms() {
+    in_vhost(V43, "restore-twice", async |v| {
+        v.queue("dlq", Quorum, [("x-delivery-limit", (-1).into())]).await;
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/export.jsonl");
+        assert_eq!(run(&v, &["restore", file, "--skip-lines", "2"], "dlq", "").code, 0);
+        let restore = command(&v, &["restore", file], "dlq");
+
+        for (answers, found, queued) in [("y\n", 2, 3), ("n\n", 3, 3), ("y\n", 3, 6)] {
+            let out = answer_on_terminal(&restore, V43, answers);
+            assert!(out.contains(&format!("already has {found} of these 3 messages")), "{out}");
+            v.wait_ready("dlq", queued).await;
+        }
     })
     .await;
 }

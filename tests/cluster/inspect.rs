@@ -93,9 +93,12 @@ async fn inspect_shows_dead_letters_and_keeps_their_order() {
     assert!(err.contains("replayPolicy.allowBody is false"), "{err}");
     let (code, out, _) = inspect(&world, &["--parking-lot"], &[]).await;
     assert_eq!((code, out.as_str()), (0, "orders.queue.dlq.parking: 0 messages, 0 of them read\n"));
-    let (code, _, err) = inspect(&world, &["--quarantine", "other"], &[]).await;
-    let wanted = "error: --quarantine: \"other\": the pipeline has no such category: write one of poison, replay-limit\n";
-    assert_eq!((code, err.as_str()), (1, wanted));
+    for flags in [["--from", "quarantine:other"], ["--quarantine", "other"]] {
+        let (code, _, err) = inspect(&world, &flags, &[]).await;
+        let wanted =
+            "error: \"other\": the pipeline has no such category: write one of poison, replay-limit\n";
+        assert_eq!((code, err.as_str()), (1, wanted));
+    }
     world.leave().await;
 }
 

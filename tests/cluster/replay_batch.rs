@@ -8,7 +8,7 @@ use kube::api::ListParams;
 use lapin::message::Delivery;
 use lapin::options::BasicAckOptions;
 use redrive::api::DlqReplay;
-use redrive_testkit::terminal::{assert_brief, on_screen};
+use redrive_testkit::terminal::{assert_one_question, on_screen};
 use serde_json::json;
 
 use crate::support::amqp::Wire;
@@ -135,7 +135,7 @@ async fn replay_on_a_terminal_is_kept_only_if_confirmed_and_is_found_by_its_pipe
 }
 
 #[tokio::test]
-async fn ordinary_replay_asks_once_in_few_words() {
+async fn ordinary_replay_asks_once() {
     let world = with_pipelines("brief", &[("cards", "payments", 5)], json!({"preset": "OnCall"})).await;
     let wire = Wire::open(&world).await;
     let acknowledge = |delivery: lapin::Result<Delivery>| async move {
@@ -144,7 +144,7 @@ async fn ordinary_replay_asks_once_in_few_words() {
     let consumer = tokio::spawn(wire.deliveries("cards.queue").await.for_each(acknowledge));
     let (code, screen) = on_terminal(&world, "replay cards -j fixed-in-4.2.1", "y\n").await;
     assert_eq!(code, 0, "{screen}");
-    assert_brief(&screen);
+    assert_one_question(&screen);
     consumer.abort();
     world.leave().await;
 }

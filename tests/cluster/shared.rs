@@ -82,21 +82,35 @@ async fn application_and_operator_declare_the_queue_in_any_order_on_4_0() {
 }
 
 #[tokio::test]
-async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messages() {
-    let mut world = World::for_replays("shared-classic").await;
+async fn existing_classic_queue_needs_no_type_and_keeps_it_after_a_deletion() {
+    let mut world = World::new("shared-classic").await;
     // A vhost's default queue type is classic unless it was changed.
     world.broker.put(&["queues", &world.vhost, QUEUE], json!({"durable": true})).await;
     world.start();
+
+    let pipeline = world.create_ready("orders", shared(json!({}))).await;
+
+    assert_eq!(json!(pipeline.status)["effective"]["sourceType"], "classic");
+    assert_retries(&world).await;
+    world.broker.delete(&["queues", &world.vhost, QUEUE]).await;
+    world.until_messages(&[(QUEUE, 0)]).await;
+    assert_eq!(world.broker.get(&["queues", &world.vhost, QUEUE]).await["type"], "classic");
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messages() {
+    let mut world = World::for_replays("shared-advice").await;
+    world.broker.put(&["queues", &world.vhost, QUEUE], json!({"durable": true})).await;
+    world.start();
     world.broker.fill(&world.vhost, QUEUE, 3).await;
-    let mut spec = shared(json!({"deletionPolicy": "Retain"}));
-    world.create(world.manifest("orders", spec.clone())).await;
+    let spec = json!({"source": {"queue": {"type": "quorum"}}, "deletionPolicy": "Retain"});
+    world.create(world.manifest("orders", shared(spec))).await;
     let refused = world.until_reason("orders", "ArgumentMismatch").await;
     let text = message(&refused, "Ready");
-    assert!(text.contains("set source.queue.type: classic."), "{}", describe(&refused));
-    world.delete("orders").await;
-    world.until_gone("orders").await;
-    spec["source"]["queue"] = json!({"type": "classic"});
-    world.create_ready("orders", spec).await;
+    assert!(text.contains("leave out source.queue.type"), "{}", describe(&refused));
+    world.edit("orders", json!({"source": {"queue": {"type": null}}})).await;
+    world.ready("orders").await;
     world.until_messages(&[(QUEUE, 3)]).await;
     world.replay("first", json!({"dryRun": true})).await;
     let plan = world.until_phase("first", "Completed").await.status.unwrap().plan.unwrap();

@@ -135,7 +135,7 @@ async function onlyPermittedQueuesAreRead() {
 
 /** Returns links to a message, its cause and a search. */
 async function cachedScansKeepRightsApart() {
-  await restart({ minScanIntervalSeconds: 3600 });
+  await restart({ minScanIntervalSeconds: 3600, approvals: { names: "ConsoleOnly" } });
   const page = await reader.until(`${ORDERS}?id=order-id`, "4 messages read");
   const links = [...["messages", "causes"].map((kind) => page.match(`${ORDERS}/${kind}/\\w+`)[0]), `${ORDERS}?text=order`];
   await reader.get(ORDERS, "inner-error", FOREIGN);
@@ -215,10 +215,20 @@ async function plansRevealNothingHidden() {
   await viewer.post(`${ORDERS}/replay`, request("d"), 403);
 }
 
+function setBudget(messagesWithoutApproval) {
+  kubectl(["patch", "retrypipeline", "orders", "--type=merge", "-p", JSON.stringify({ spec: { replayPolicy: { messagesWithoutApproval } } })]);
+}
+
 async function approvalIsOffWithoutNames() {
+  await restart({});
   await reader.get(`${ORDERS}/replay`, "console.approvals.names");
   await restorer.get(`${ORDERS}/restore`, "console.approvals.names");
-  await reader.post(`${ORDERS}/replay`, request("early"), 303);
+  await reader.post(`${ORDERS}/replay`, request("never"), "can't be approved");
+  assert.ok(!kubectl(["get", "dlqreplays", "-o", "name"]).includes("never"));
+  // With a budget, only the plan shows whether the request needs an approval.
+  setBudget(1);
+  await eventually(() => reader.post(`${ORDERS}/replay`, request("early"), 303));
+  setBudget(0);
   const page = await inspector.until(`${REPLAYS}/early`, "no user can approve", ["redrive approve"]);
   await reader.until(`${REPLAYS}/early`, "card=order-body");
   await inspector.get(`${REPLAYS}/early`, "The key card is hidden", BODIES);

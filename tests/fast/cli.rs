@@ -43,6 +43,7 @@ pub(crate) fn assert_golden(name: &str, found: &str) {
 #[case("native")]
 #[case("nats")]
 #[case("none")]
+#[case("on-call")]
 #[case("orders")]
 #[case("rabbitkit")]
 #[case("recovery")]
@@ -75,6 +76,7 @@ fn every_pipeline_example_has_a_test_case() {
             "native",
             "nats",
             "none",
+            "on-call",
             "orders",
             "rabbitkit",
             "recovery",

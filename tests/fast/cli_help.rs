@@ -8,26 +8,54 @@ use std::process::{Command, Stdio};
 use crate::cli::redrive_with;
 use crate::command;
 
-pub(crate) fn help(arguments: &[&str]) -> String {
-    let ended = redrive_with(&[arguments, &["--help"]].concat(), b"", &[]);
+fn print_help(arguments: &[&str], flag: &str) -> String {
+    let ended = redrive_with(&[arguments, &[flag]].concat(), b"", &[]);
     assert_eq!(ended.code, 0, "{arguments:?}: {}", ended.err);
     ended.out
+}
+
+fn help(arguments: &[&str]) -> String {
+    print_help(arguments, "--help")
+}
+
+pub(crate) fn complete_help(command: &str) -> String {
+    print_help(&[command], "--help-all")
 }
 
 /// The names of all commands.
 pub(crate) fn commands() -> Vec<String> {
     let overview = help(&[]);
-    let listed = overview.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let names = listed.take_while(|line| !line.is_empty()).filter(|line| !line.starts_with("   "));
-    let names: Vec<String> =
-        names.filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect();
-    assert!(names.len() > 10 && names.iter().any(|name| name == "plan"), "{overview}");
+    let listed = overview.lines().skip_while(|line| !line.starts_with("Usage:"));
+    let names =
+        listed.filter(|line| line.starts_with("  ")).filter_map(|line| line.split_whitespace().next());
+    let names: Vec<String> = names.map(str::to_owned).collect();
+    assert!(names.len() > 10, "{overview}");
     names
 }
 
 #[test]
-fn every_line_fits_eighty_columns() {
+fn help_fits_two_screens_and_begins_with_three_examples() {
     for text in commands().iter().map(|name| help(&[name])).chain([help(&[])]) {
+        assert!(text.lines().count() <= 2 * 24, "{text}");
+        let examples = text.split("\n\n").nth(1).unwrap();
+        assert!(examples.starts_with("Examples:") && examples.lines().count() == 4, "{text}");
+    }
+}
+
+#[test]
+fn everyday_commands_come_first() {
+    assert_eq!(commands()[..3], ["status", "inspect", "replay"]);
+}
+
+#[test]
+fn complete_help_without_a_command_has_the_flags_of_all_commands() {
+    let text = print_help(&[], "--help-all");
+    assert!(text.contains("--canary-tries") && text.contains("--leader-elect"), "{text}");
+}
+
+#[test]
+fn every_line_fits_eighty_columns() {
+    for text in commands().iter().flat_map(|name| [help(&[name]), complete_help(name)]).chain([help(&[])]) {
         let long: Vec<&str> = text.lines().filter(|line| line.chars().count() > 80).collect();
         assert!(long.is_empty(), "{long:#?}");
     }
@@ -36,7 +64,7 @@ fn every_line_fits_eighty_columns() {
 #[test]
 fn help_names_the_exit_codes_and_no_password() {
     let secret = [("REDRIVE_BROKER_URI", "http://user:hidden@host")];
-    let ended = redrive_with(&["plan", "--help"], b"", &secret);
+    let ended = redrive_with(&["diff", "--help-all"], b"", &secret);
     assert_eq!(ended.code, 0);
     assert!(ended.out.contains("Exit codes:"));
     assert!(!ended.out.contains("hidden"), "{}", ended.out);
@@ -93,7 +121,7 @@ fn help_shows_kubectl_redrive_when_run_as_a_plugin() {
     assert!(help(&["--help"]).contains("Usage: kubectl redrive <COMMAND>"));
     let text = help(&["approve", "--help"]);
     assert!(text.contains("Usage: kubectl redrive approve [OPTIONS] <NAME>"), "{text}");
-    assert!(text.contains("\n  kubectl redrive approve orders-20261129-220000\n"), "{text}");
+    assert!(text.contains("\n  kubectl redrive approve currency-fix\n"), "{text}");
     assert!(!text.replace("kubectl redrive ", "").contains("redrive "), "{text}");
     fs::remove_dir_all(folder).unwrap();
 }
@@ -121,7 +149,7 @@ fn completed(words: &[&str]) -> Vec<String> {
 #[test]
 fn bash_completes_commands_and_flags() {
     assert_eq!(completed(&["insp"]), ["inspect"]);
-    assert_eq!(completed(&["plan", "--cap"]), ["--capacity"]);
+    assert_eq!(completed(&["diff", "--cap"]), ["--capacity"]);
     for shell in ["zsh", "fish"] {
         let script = redrive_with(&["completion", shell], b"", &[]).out;
         assert!(script.contains("REDRIVE_COMPLETE") && script.contains(shell), "{script}");

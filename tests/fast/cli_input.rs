@@ -1,4 +1,4 @@
-//! The input that `redrive plan -f` accepts, and the errors that it reports.
+//! The input that `redrive diff -f` accepts, and the errors that it reports.
 
 #[cfg(feature = "service-tests")]
 mod summary;

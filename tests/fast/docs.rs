@@ -194,12 +194,11 @@ fn block<'a>(page: &'a str, language: &str) -> &'a str {
     begun.split("```").next().unwrap()
 }
 
-/// Runs the command, with the pipeline of the README as its file.
+/// Runs the command, with the pipeline of the README's picture as its file.
 fn printed(arguments: &[&str]) -> String {
-    let readme = read("README.md");
     let arguments = arguments.iter().map(|argument| if *argument == "orders.yaml" { "-" } else { argument });
     let arguments: Vec<&str> = arguments.collect();
-    Ended::from(feed(&mut command::redrive(&arguments), block(&readme, "yaml"))).out
+    Ended::from(feed(&mut command::redrive(&arguments), read("examples/on-call.yaml"))).out
 }
 
 /// The rows of the table of client frameworks, cell by cell.
@@ -243,7 +242,7 @@ fn the_page_of_client_frameworks_shows_what_the_command_prints() {
 }
 
 #[test]
-fn the_page_of_client_frameworks_shows_the_contract_of_the_readme() {
+fn the_page_of_client_frameworks_shows_the_generic_contract() {
     let contract = printed(&["client", "orders", "-f", "orders.yaml", "--for", "generic"]);
     assert_eq!(block(&read("docs/reference/frameworks.md"), "text"), contract);
 }

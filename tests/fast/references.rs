@@ -10,7 +10,7 @@ use expect_test::expect_file;
 use redrive::api::crds;
 use serde_json::Value;
 
-use crate::cli_help::{commands, help};
+use crate::cli_help::{commands, complete_help};
 
 const HEADERS: &str = include_str!("references/annotations-and-headers.md");
 
@@ -21,22 +21,23 @@ fn check_fresh(page: &str, wanted: &str) {
 }
 
 /// The groups of flags that many commands share, by their heading in the help texts.
-const SHARED_FLAGS: [&str; 2] = ["Broker", "Cluster"];
+const SHARED_FLAGS: [&str; 4] = ["Broker", "Cluster", "Kafka", "NATS"];
 
 #[test]
 fn cli_reference_matches_the_help_texts() {
-    let mut index = "# Command line\n\nThe help texts of all commands. As a plugin of kubectl, `redrive` is \
+    let mut index =
+        "# Command line\n\nWhat `--help-all` prints for each command. As a plugin of kubectl, `redrive` is \
                      `kubectl redrive`. [How to install it](../install/install.md#the-cli).\n\n\
                      | command | purpose |\n|---|---|\n"
-        .to_owned();
+            .to_owned();
     let mut sections = String::new();
-    let export = help(&["export"]);
+    let export = complete_help("export");
     let shared = SHARED_FLAGS.map(|heading| (heading, flag_group(&export, heading).unwrap()));
     for (heading, flags) in shared {
         let _ = write!(sections, "\n## {heading} flags\n\n```text\n{}\n```\n", flags.trim());
     }
     for name in commands() {
-        let text = help(&[&name]);
+        let text = complete_help(&name);
         let purpose = text.split("\n\n").next().unwrap().replace('\n', " ");
         let _ = writeln!(index, "| [{name}](#{name}) | {purpose} |");
         let _ = write!(sections, "\n## {name}\n\n{}", command_section(text, &shared));
@@ -59,14 +60,14 @@ fn command_section(mut text: String, shared: &[(&str, &str)]) -> String {
         let group = flag_group(&text, heading);
         if let Some(group) = group.filter(|group| group.split_whitespace().eq(flags.split_whitespace())) {
             text = text.replace(group, "");
-            links.push(format!("the [{0} flags](#{0}-flags)", heading.to_lowercase()));
+            links.push(format!("[{heading} flags](#{}-flags)", heading.to_lowercase()));
         }
     }
     let block = format!("```text\n{}\n```\n", text.trim_end());
     if links.is_empty() {
         block
     } else {
-        format!("This command also takes {}.\n\n{block}", links.join(" and "))
+        format!("This command also takes: {}.\n\n{block}", links.join(", "))
     }
 }
 
@@ -78,21 +79,44 @@ fn every_field_of_the_resources_is_documented() {
         let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"];
         let status = schema.get("status").map(|status| format!("\n## status\n\n{}", status_table(status)));
         let page = format!(
-            "# {kind}\n\nAll fields. `kubectl explain {}` prints the same.\n\n## spec\n\n{}{}",
+            "# {kind}\n\nAll fields. `kubectl explain {}` prints the same.\n\n{}## spec\n\n{}{}",
             crd["spec"]["names"]["singular"].as_str().unwrap(),
-            spec_table(&schema["spec"]),
+            everyday_section(kind, &schema["spec"]),
+            spec_table(&schema["spec"], fields(&schema["spec"])),
             status.unwrap_or_default(),
         );
         check_fresh(&format!("{}.md", kind.to_lowercase()), &page);
     }
 }
 
-fn spec_table(spec: &Value) -> String {
+/// The fields with which a page opens, separated by spaces.
+const EVERYDAY_FIELDS: [(&str, &str); 2] = [
+    (
+        "RetryPipeline",
+        "broker.secretRef source.queue.name source.ownership source.bindings retry.delays deadLetter.retention \
+         messageKey recentErrors consumerSelector replayPolicy.preset",
+    ),
+    (
+        "DlqReplay",
+        "pipelineRef.name justification requestedBy select.causes select.limit to dryRun pace.messagesPerSecond \
+         afterRelease.image deadline",
+    ),
+];
+
+fn everyday_section(kind: &str, spec: &Value) -> String {
+    let Some((_, paths)) = EVERYDAY_FIELDS.iter().find(|(name, _)| *name == kind) else {
+        return String::new();
+    };
+    let find = |path| fields(spec).into_iter().find(|field| field.path == path).expect(path);
+    format!("## Everyday fields\n\n{}\n", spec_table(spec, paths.split(' ').map(find).collect()))
+}
+
+fn spec_table(spec: &Value, listed: Vec<Field<'_>>) -> String {
     let rules = spec["x-kubernetes-validations"].as_array().map_or(&[][..], Vec::as_slice);
     let fixed: Vec<&str> =
         rules.iter().filter(|rule| fixes(rule)).filter_map(|rule| rule["rule"].as_str()).collect();
     let mut table = "| field | type | default | can change | meaning |\n|---|---|---|---|---|\n".to_owned();
-    for field in fields(spec) {
+    for field in listed {
         let default = if field.is_required { "required".to_owned() } else { field.default() };
         let can_change = match field.path.as_str() {
             // The API server accepts other edits of these two fields, but the operator refuses them.

@@ -66,7 +66,7 @@ fn every_released_field_keeps_its_type_and_enum_values() {
 }
 
 fn help(subcommand: &str) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_redrive")).args([subcommand, "--help"]).output();
+    let output = Command::new(env!("CARGO_BIN_EXE_redrive")).args([subcommand, "--help-all"]).output();
     let output = output.expect("the program runs");
     // A line may end within `[env: NAME=]`.
     String::from_utf8(output.stdout).expect("text").split_whitespace().collect::<Vec<_>>().join(" ")

@@ -47,7 +47,7 @@ async fn reading_needs_only_read_and_is_refused_without_it() {
         orders.kafka.revoke(&user, Topic(&orders.dlt), &[operation]).await;
         orders.run("inspect", &[]).fails().has("ACL Read").has(&orders.dlt);
         orders.run("export", &[]).fails().has("ACL Read");
-        orders.replay(&["--ledger=file"]).fails().has("ACL Read");
+        orders.replay(&["--ledger-file=file"]).fails().has("ACL Read");
     }
 }
 
@@ -72,9 +72,9 @@ async fn settled_records_are_shown_with_a_warning_without_read_on_the_ledger() {
 #[tokio::test]
 async fn replay_needs_write_on_the_target_and_works_with_two_acls() {
     let OnCall { orders, user } = OnCall::create().await;
-    let flags = ["--ledger=file", "--allow-unknown-settings", "--yes", "--wait-for-returns=1s"];
+    let flags = ["--ledger-file=file", "--allow-unknown-settings", "--yes", "--wait-for-returns=1s"];
     orders.run("replay", &flags).fails().has("ACL Write");
-    orders.replay(&["--ledger=file", &format!("--to=topic:{}", orders.topic)]).fails().has("ACL Write");
+    orders.replay(&["--ledger-file=file", &format!("--to=topic:{}", orders.topic)]).fails().has("ACL Write");
     orders.kafka.allow(&user, Topic(&orders.topic), &["DESCRIBE"]).await;
     orders.run("replay", &flags).fails().has("ACL Write");
 
@@ -91,7 +91,7 @@ async fn discard_needs_read_and_write_on_the_ledger_and_create_once() {
     let OnCall { orders, user } = OnCall::create().await;
     let ledger = Topic(&orders.ledger);
     for operation in ["Read", "Write", "Create"] {
-        discard_one(&orders).fails().has(operation).has(&orders.ledger).has("--ledger FILE");
+        discard_one(&orders).fails().has(operation).has(&orders.ledger).has("--ledger-file FILE");
         orders.kafka.allow(&user, ledger, &[&operation.to_uppercase()]).await;
     }
     discard_one(&orders).succeeds();

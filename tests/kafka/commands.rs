@@ -157,9 +157,9 @@ async fn user_with_two_acls_answers_for_the_ledger_and_the_unknown_facts() {
     assert_has(&status.out, TIMEOUT_TEXT);
     assert_has(&status.err, "causes include replayed records");
     let refused = incident.run(&format!("{REPLAY} -y"), 6).err;
-    assert_has(&refused, "--ledger FILE");
+    assert_has(&refused, "--ledger-file FILE");
     assert_has(&refused, "kafka-acls.sh");
-    let with_file = format!("{REPLAY} -y --ledger {}.ledger.jsonl", incident.dead_letter_topic);
+    let with_file = format!("{REPLAY} -y --ledger-file {}.ledger.jsonl", incident.dead_letter_topic);
     assert_has(&incident.run(&with_file, 6).err, "--allow-unknown-settings");
     assert_has(&incident.run_on_terminal(REPLAY, "n\n", 1).err, "Only this machine will know");
     assert_has(&incident.run_on_terminal(REPLAY, "y\nn\n", 1).err, "Continue anyway?");
@@ -209,7 +209,7 @@ async fn record_without_headers_is_replayed_to_a_named_topic() {
 #[case("replay --broker kafka://HOST --queue a --to origin", "--to origin does not apply")]
 #[case("replay --broker kafka://HOST --queue a --routing-key b", "--routing-key does not apply")]
 #[case("replay --broker http://HOST --queue a --allow-fanout", "it needs a pipeline")]
-#[case("status --broker http://HOST --ledger file", "--ledger needs --broker kafka://")]
+#[case("status --broker http://HOST --ledger-file file", "--ledger-file needs --broker kafka://")]
 #[case("replay --broker kafka://HOST --topic a --message-id 1-4", "write PARTITION:OFFSET")]
 #[case("import --broker kafka://HOST --vhost shop", "needs RabbitMQ")]
 #[case("status --broker kafka://ann:secret@HOST", "--broker contains a login")]

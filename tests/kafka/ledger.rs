@@ -119,6 +119,22 @@ async fn named_ledger_gets_a_warning_until_its_first_replay() {
 }
 
 #[tokio::test]
+async fn named_ledger_is_used_by_later_commands_without_the_flag() {
+    let orders = create_incident().await;
+    let named = orders.kafka.name("ledger");
+    orders.replay(&["--limit=1", "--ledger-topic", &named]).succeeds();
+
+    orders
+        .replay(&["--ledger-topic", &orders.kafka.name("legder")])
+        .fails()
+        .has(&format!("whose ledger is {named:?}"));
+    orders.replay(&["--limit=1"]).succeeds();
+
+    assert_eq!(orders.replayed().await, ["0", "1"]);
+    assert!(!orders.kafka.topics().await.contains(&orders.ledger));
+}
+
+#[tokio::test]
 async fn replay_fails_if_its_ledger_is_deleted() {
     let orders = create_incident().await;
     let replay = SlowReplay::start(&orders).await;
@@ -136,7 +152,7 @@ async fn next_replay_with_rights_shares_the_entries_of_the_file() {
     let user = orders.log_in().await;
     orders.kafka.allow(&user, Resource::Topic(&orders.dlt), &["READ"]).await;
     orders.kafka.allow(&user, Resource::Topic(&orders.topic), &["WRITE"]).await;
-    let flags = ["--ledger=ledger.jsonl", "--allow-unknown-settings", "--limit=10"];
+    let flags = ["--ledger-file=ledger.jsonl", "--allow-unknown-settings", "--limit=10"];
     orders.replay(&flags).succeeds();
     orders.replay(&flags).succeeds().lacks("into the ledger");
     assert_eq!(orders.count(&flags[..1]), 180);

@@ -31,7 +31,7 @@ async fn lose_tail(orders: &Orders, version: &str) -> Console {
     let flushed = segment.metadata().unwrap().len();
     // The console remembers that the offset of the transaction's marker has no record.
     orders.kafka.produce_in_transaction(&orders.dlt, &[orders.failed("lost")], Transaction::Commit).await;
-    orders.replay(&["--ledger=file", "--message-id=0:0", "--message-id=0:2"]).succeeds();
+    orders.replay(&["--ledger-file=file", "--message-id=0:0", "--message-id=0:2"]).succeeds();
     let console = Console::spawn(redrive(&["console", "--broker", &orders.kafka.uri()])).await;
     console.page_with(&format!("/queues/-/{}", orders.dlt), "1 record read").await;
 
@@ -55,7 +55,7 @@ async fn loss_without_a_new_epoch_hides_nothing_and_forbids_replays_until_the_le
     orders.replay(&[]).fails().has("that partition 0 has lost");
     orders.kafka.delete_topic(&orders.ledger).await;
     console.page_with(&format!("/queues/-/{}", orders.dlt), "5 records read").await;
-    orders.replay(&["--ledger=file"]).fails().has("that partition 0 has lost");
+    orders.replay(&["--ledger-file=file"]).fails().has("that partition 0 has lost");
     orders.replay(&[]).succeeds();
 }
 
@@ -80,7 +80,7 @@ async fn ledger_hides_the_surviving_records_and_no_new_ones() {
     // This user sees only the file, which lists the first replay.
     let user = orders.log_in().await;
     orders.kafka.allow(&user, Resource::Topic(&orders.dlt), &["READ"]).await;
-    assert_eq!(orders.count(&["--ledger=file"]), 4);
+    assert_eq!(orders.count(&["--ledger-file=file"]), 4);
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use redrive_testkit::command::feed;
 use redrive_testkit::kafka::TestRecord;
-use redrive_testkit::terminal::{assert_brief, on_screen};
+use redrive_testkit::terminal::{assert_one_question, on_screen};
 
 use crate::orders::Orders;
 use crate::printed::Printed;
@@ -41,10 +41,10 @@ async fn last_wait_ends_when_the_replayed_records_are_committed_regardless_of_li
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ordinary_replay_asks_once_in_few_words() {
+async fn ordinary_replay_asks_once() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["a", "b"]).await;
     orders.kafka.consume(&orders.billing, &orders.topic, None).await;
     let screen = Printed::from_output(feed(&mut on_screen(&orders.command("replay")), "y\n"));
-    assert_brief(&screen.succeeds().out);
+    assert_one_question(&screen.succeeds().out);
 }

@@ -40,7 +40,7 @@ async fn search_finds_a_discarded_record_and_its_undo_adds_no_copy_to_a_compacte
 async fn record_without_an_archive_is_reopened_from_the_log_even_for_a_user_with_a_ledger_file() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["a", "b"]).await;
-    let file = "--ledger=ledger";
+    let file = "--ledger-file=ledger";
     orders.replay(&[file, "--audit-file=elsewhere"]).succeeds();
     orders
         .run("inspect", &["--message-id=0:1"])

@@ -2,7 +2,7 @@
 
 use redrive_testkit::command::feed;
 use redrive_testkit::nats::Answer;
-use redrive_testkit::terminal::{assert_brief, on_screen};
+use redrive_testkit::terminal::{assert_one_question, on_screen};
 use rstest::rstest;
 use serde_json::json;
 
@@ -123,10 +123,10 @@ async fn adaptive_pace_moves_the_repaired_cause_and_only_tests_the_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ordinary_replay_asks_once_in_few_words() {
+async fn ordinary_replay_asks_once() {
     let orders = Orders::create().await;
     orders.dead_letter(&["a", "b"]).await;
     let _ledger = orders.consume(|_| Answer::Ack).await;
     let screen = Printed::from_output(feed(&mut on_screen(&orders.command("replay")), "y\n"));
-    assert_brief(&screen.succeeds().out);
+    assert_one_question(&screen.succeeds().out);
 }

@@ -152,7 +152,7 @@ async fn flags_of_other_brokers_are_refused_before_a_read() {
         ("inspect", "--consumer-group=billing"),
         ("inspect", "--lift-delivery-limit"),
         ("export", "--allow-unknown-settings"),
-        ("replay", "--ledger=file"),
+        ("replay", "--ledger-file=file"),
         ("console", "--token-file=token"),
         ("console", "--allow-unknown-settings"),
     ] {

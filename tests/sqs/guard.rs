@@ -6,7 +6,7 @@ use redrive_testkit::command::feed;
 use redrive_testkit::full::full;
 use redrive_testkit::patience::eventually;
 use redrive_testkit::sqs::{Effect, Faults, Injection, TestMessage};
-use redrive_testkit::terminal::{assert_brief, on_screen};
+use redrive_testkit::terminal::{assert_one_question, on_screen};
 use rstest::rstest;
 use serde_json::json;
 
@@ -206,9 +206,9 @@ async fn plan_includes_the_waits_and_counts_nothing_for_a_missing_target() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ordinary_replay_asks_once_in_few_words() {
+async fn ordinary_replay_asks_once() {
     let orders = orders_with(30, 0).await;
     let _consumer = orders.sqs.consume(orders.queue, |_| true);
     let screen = Printed::from_output(feed(&mut on_screen(&orders.command("replay")), "y\n"));
-    assert_brief(&screen.succeeds().out);
+    assert_one_question(&screen.succeeds().out);
 }

@@ -179,7 +179,7 @@ groups:
           )
 
       # Objective: 99.9 % of the messages are processed within half an hour, so at most 0.1 % become dead
-      # letters. The delays must sum to less than half an hour, which `redrive plan` checks.
+      # letters. The delays must sum to less than half an hour, which `redrive diff` checks.
       - record: pipeline:redrive_failures:rate5m
         labels: {slo: half-hour}
         expr: pipeline:redrive_dead_letters:rate5m

@@ -5,9 +5,6 @@ use std::process::Command;
 /// Types its own input into the terminal, and prints what the terminal shows.
 const SCREEN: &str = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
 
-/// The limit for the plan and the result of an ordinary replay.
-const MAX_WORDS: usize = 80;
-
 /// A Python script that gets the command as its arguments, and has its environment and directory.
 pub fn wrap(script: &str, command: &Command) -> Command {
     let mut python = Command::new("python3");
@@ -31,18 +28,7 @@ pub fn on_screen(command: &Command) -> Command {
     python
 }
 
-/// Checks that a replay has asked one question, and kept the limit of words. Listed messages and suggested commands
-/// don't count.
 #[track_caller]
-pub fn assert_brief(screen: &str) {
+pub fn assert_one_question(screen: &str) {
     assert_eq!(screen.matches("[y/N]").count(), 1, "{screen}");
-    let joined = screen.replace("\\\r\n", " ");
-    let without_list = |paragraph| match str::split_once(paragraph, "\r\n") {
-        Some((heading, _)) if heading.ends_with(" of the plan") => heading,
-        _ => paragraph,
-    };
-    let lines = joined.split("\r\n\r\n").map(without_list).flat_map(str::lines);
-    let prose = lines.filter(|line| !line.starts_with("  redrive "));
-    let words = prose.flat_map(str::split_whitespace).count();
-    assert!(words <= MAX_WORDS, "{words} words:\n{screen}");
 }

@@ -98,7 +98,7 @@ impl ConsumerMistake {
                 "reject them with requeue=false",
             ),
             Self::Crashing => (
-                "crash or disconnect while they hold messages, which counts as a failure of each of these, so that valid messages reach the dead-letter queue as well",
+                "crash or disconnect while they hold messages, which counts as a failed delivery of every prefetched message, so that valid messages reach the dead-letter queue as well",
                 "catch the error and reject the message; keep the prefetch small",
             ),
             Self::NotSettling => (

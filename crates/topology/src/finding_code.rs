@@ -404,6 +404,9 @@ finding_codes! {
         /// The requested rate is above the pipeline's `replayPolicy.maxRate`, so the replay runs at that maximum. Raise
         /// `maxRate` if the consumers can take more.
         RateCapped,
+        /// At its rate, the replay can't move all selected messages before its deadline. The others stay in the queue.
+        /// Set the longer deadline that the finding names, or raise the rate.
+        DeadlineTooShort,
     }
 
     "Kafka: replays" {

@@ -1,10 +1,10 @@
-//! The topics of the notes and warnings that `redrive plan` prints for a pipeline.
+//! The topics of the notes and warnings that `redrive diff` prints for a pipeline.
 //!
 //! `make references` copies the doc comment of each topic to `docs/reference/findings.md`, so write it for users.
 
 macro_rules! note_topics {
     ($($subject:literal { $($(#[doc = $doc:literal])+ $topic:ident = $name:literal,)+ })+) => {
-        /// What a note is about. Scripts read its name in the output of `redrive plan`, so the name never changes.
+        /// What a note is about. Scripts read its name in the output of `redrive diff`, so the name never changes.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum NoteTopic {
             $($($(#[doc = $doc])+ $topic,)+)+

@@ -1,6 +1,6 @@
 //! Checks a specification and expands it; all errors are reported at once.
 //!
-//! The API server has checked most of this already. It is checked again here because `redrive plan -f` reads files that
+//! The API server has checked most of this already. It is checked again here because `redrive diff -f` reads files that
 //! no server has seen, and because templates and back-off are only expanded here.
 
 mod dead_letter;

@@ -1,4 +1,4 @@
-//! Parts of a valid specification that probably don't do what its author meant. `redrive plan` and the condition
+//! Parts of a valid specification that probably don't do what its author meant. `redrive diff` and the condition
 //! Ready report them.
 
 use super::desired::Desired;

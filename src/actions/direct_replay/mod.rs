@@ -26,6 +26,7 @@ use redrive_replay::cause::row::CauseRow;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use self::archive::PartArchive;
@@ -126,6 +127,18 @@ impl PlanRefusal {
 }
 
 impl DirectReplay {
+    /// Gives each part the time that its plan needs, unless the user has set a deadline. Scripts keep the default.
+    pub(crate) fn extend_deadlines(&mut self) {
+        for part in self.parts.iter_mut().filter(|part| part.replay.spec.deadline.is_none()) {
+            let Some(plan) = part.replay.status.as_mut().and_then(|status| status.plan.as_mut()) else {
+                continue;
+            };
+            plan.findings.retain(|finding| finding.check != FindingCode::DeadlineTooShort);
+            part.replay.spec.extend_deadline(plan.expected_duration.unwrap_or_default().to_std());
+            part.run.limits.deadline = part.replay.spec.time_limit();
+        }
+    }
+
     pub(crate) fn capabilities(&self) -> Capabilities {
         self.broker.capabilities()
     }

@@ -6,7 +6,7 @@ use redrive_replay::dead_letter::rewrite::header::RESTORED_BY;
 use redrive_replay::dead_letter::{kept, relocate};
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::{Properties, size};
+use redrive_replay::message::{Message, Properties, size};
 use redrive_replay::view::BrokerView;
 
 use super::error::RestoreError;
@@ -79,6 +79,7 @@ pub(super) struct RestoreBatch {
 
 struct RestoredMessage {
     prepared: AppendedMessage,
+    exported: Fingerprint,
     /// Set for an unedited record of the queue's own log.
     logged: Option<LoggedMessage>,
     line_bytes: usize,
@@ -134,6 +135,28 @@ impl ExportMessages {
         Ok((checked, logged))
     }
 
+    /// The number and the size of each line whose message is in the queue, as it was exported or as a restore has published it.
+    pub(super) fn find_queued(
+        &mut self,
+        writer: &dyn QueueWriter,
+        mut is_queued: impl FnMut(Fingerprint) -> bool,
+    ) -> Result<Vec<(u64, RestoreTotals)>, RestoreError> {
+        let unused_reader = self.reader.clone();
+        let mut found = Vec::new();
+        while let Some(RestoredMessage { prepared, exported, .. }) = self.next_message(writer)? {
+            let size = RestoreTotals::of(&prepared);
+            let AppendedMessage { properties, body } = prepared;
+            let restored =
+                Message { routing_key: self.queue.name.clone(), properties, body, ..Message::default() };
+            if is_queued(Fingerprint::of(&restored)) || is_queued(exported) {
+                found.push((self.file.line, size));
+            }
+        }
+        self.file.seek_line(self.from_line)?;
+        self.reader = unused_reader;
+        Ok(found)
+    }
+
     /// At most `remaining` messages, so that lines which were appended after the check are not published.
     pub(super) fn next_batch(
         &mut self,
@@ -162,7 +185,8 @@ impl ExportMessages {
             if self.skipped_lines.contains(&number) {
                 continue;
             }
-            let logged = self.to_logged(&line);
+            let exported = Fingerprint::of(&line.message);
+            let logged = self.to_logged(&line, exported);
             kept::release(&mut line.message.properties);
             if let Some(users) = &self.restored_by {
                 // Readers would ignore the record together with these headers.
@@ -184,16 +208,22 @@ impl ExportMessages {
             );
             writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
             let prepared = AppendedMessage { properties, body: line.message.body };
-            return Ok(Some(RestoredMessage { prepared, logged, line_bytes: text.len(), warnings }));
+            return Ok(Some(RestoredMessage {
+                prepared,
+                exported,
+                logged,
+                line_bytes: text.len(),
+                warnings,
+            }));
         }
         Ok(None)
     }
 
-    fn to_logged(&self, line: &ParsedExportLine) -> Option<LoggedMessage> {
+    fn to_logged(&self, line: &ParsedExportLine, fingerprint: Fingerprint) -> Option<LoggedMessage> {
         let message = &line.message;
         let (_, position) = BrokerView::of(&message.properties).log_position()?;
         (message.routing_key == self.queue.name && line.integrity == LineIntegrity::Unchanged)
-            .then(|| LoggedMessage { id: position.to_string(), fingerprint: Fingerprint::of(message) })
+            .then(|| LoggedMessage { id: position.to_string(), fingerprint })
     }
 }
 

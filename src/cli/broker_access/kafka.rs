@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use super::{BrokerAccess, BrokerAccessError, PASSWORD, TYPED_PASSWORD, prompt_once, read_secret, variable};
+#[cfg(feature = "kafka")]
+use crate::actions::direct_replay::files::state_directory;
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{Broker, LedgerState};
 #[cfg(feature = "kafka")]
@@ -32,13 +34,14 @@ pub(in crate::cli) struct KafkaArguments {
     #[arg(long, value_name = "GROUP", help_heading = HEADING, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub(in crate::cli) consumer_group: Option<String>,
 
-    /// The topic that lists the replayed and discarded records. Default: the dead-letter topic's name with .redrive.
+    /// The topic that lists the replayed and discarded records. Default: the one of your last replay from this
+    /// dead-letter topic, or the dead-letter topic's name with .redrive.
     #[arg(long, value_name = "TOPIC", help_heading = HEADING, value_parser = topic_name)]
     ledger_topic: Option<String>,
 
     /// Keep that list in this file too. If you may not create or write the topic, only the file has it, and other users
     /// can repeat your replay.
-    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    #[arg(long = "ledger-file", visible_alias = "ledger", value_name = "FILE", help_heading = HEADING)]
     pub(in crate::cli) ledger: Option<PathBuf>,
     #[arg(skip)]
     url_in_file: OnceLock<Option<String>>,
@@ -52,12 +55,12 @@ impl KafkaArguments {
             ("--schema-registry", self.schema_registry.clone()),
             ("--consumer-group", self.consumer_group.clone()),
             ("--ledger-topic", self.ledger_topic.clone()),
-            ("--ledger", to_text(self.ledger.as_ref())),
+            ("--ledger-file", to_text(self.ledger.as_ref())),
         ];
         flags.into_iter().filter_map(|(flag, value)| Some((flag, value?)))
     }
 
-    /// Only the default ledger can be found, so a mistyped name of another one looks like a new ledger.
+    /// A ledger that another user has named can't be found, so its mistyped name looks like a new ledger.
     pub(in crate::cli) fn warn_of_new_ledger(&self, ledger: &LedgerState) {
         if self.ledger_topic.is_some() && !ledger.has_history && ledger.read_warning().is_none() {
             eprintln!(
@@ -82,6 +85,7 @@ impl KafkaArguments {
             consumer_group: self.consumer_group.clone(),
             ledger_topic: self.ledger_topic.clone(),
             ledger_file: self.ledger.clone(),
+            ledger_names: state_directory().map(|directory| directory.join("ledgers")),
             ..KafkaOptions::default()
         };
         Ok(BrokerEndpoint::Kafka { endpoint: endpoint.into(), options })
@@ -145,7 +149,7 @@ impl BrokerAccess {
     pub(super) fn with_topics_of(&self, spec: &RetryPipelineSpec) -> Result<Self, BrokerAccessError> {
         let mut access = self.clone();
         let Some(kafka) = spec.broker.kafka() else { return Ok(access) };
-        let is_in_spec = |flag: &&str| ["--consumer-group", "--ledger-topic", "--ledger"].contains(flag);
+        let is_in_spec = |flag: &&str| ["--consumer-group", "--ledger-topic", "--ledger-file"].contains(flag);
         if let Some(flag) = self.kafka.flags().map(|(flag, _)| flag).find(is_in_spec) {
             return Err(BrokerAccessError::SetByPipeline(flag));
         }
@@ -209,7 +213,7 @@ impl BrokerAccess {
     /// Reports the records that a ledger or a group hides from a read.
     pub(in crate::cli) async fn report_omissions(&self, broker: &dyn Broker, queue: &str) {
         if let Some(file) = self.kafka.ledger.as_ref().filter(|file| !file.exists()) {
-            eprintln!("warning: --ledger: {file:?} does not exist, so it hides nothing");
+            eprintln!("warning: --ledger-file: {file:?} does not exist, so it hides nothing");
         }
         let Ok(Some(ledger)) = broker.storage().ledger(queue).await else { return };
         if let Some(group) = self.kafka.consumer_group.as_ref().filter(|_| ledger.of_other_groups > 0) {

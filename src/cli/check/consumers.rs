@@ -250,7 +250,7 @@ fn declaration(pipeline: &RetryPipeline, default_type: Option<QueueType>) -> Opt
         return None;
     }
     let source = &pipeline.spec.source;
-    let kind = QueueType::from(source.queue.queue_type());
+    let kind = QueueType::from(pipeline.resolved_spec().source.queue.queue_type());
     let mut contracts = pipeline.status.iter().flat_map(|status| &status.client_contract);
     let arguments = match contracts.find(|queue| queue.name == source.queue.name) {
         Some(queue) => format!("exactly the arguments {}", json!(queue.arguments)),

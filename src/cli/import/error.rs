@@ -17,7 +17,7 @@ pub(in crate::cli) enum ImportError {
     Definitions { input: String, source: DefinitionsFileError },
     #[error("{source}{suggestion}")]
     ReadVhost { source: Box<BrokerError>, suggestion: String },
-    #[error("--dead-letter-queue {work_queue}={dlq}: the vhost has no queue {missing}")]
+    #[error("--dlq {work_queue}={dlq}: the vhost has no queue {missing}")]
     MissingQueueOfPair { work_queue: String, dlq: String, missing: String },
     #[error("--work-queue {0}: the vhost has no such queue")]
     MissingWorkQueue(String),

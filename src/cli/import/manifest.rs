@@ -5,6 +5,7 @@ use redrive_topology::model::{Arg, QueueType as TopologyQueueType};
 use redrive_topology::spec as topology;
 use serde::Serialize;
 
+use super::ImportRequest;
 use crate::cli::manifest::Manifests;
 use crate::resources::{
     Broker, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeathReason, Duration, ExchangeType, GROUP,
@@ -83,11 +84,12 @@ impl ImportedManifest {
     pub(super) fn new(
         described: &ImportedPipeline,
         comments: &str,
-        vhost: &str,
-        broker: &Broker,
+        request: &ImportRequest,
+        has_survey: bool,
     ) -> Result<Self, ManifestWriteError> {
         let identity = &described.pipeline.identity;
-        let spec = specification(&described.pipeline.spec, vhost, broker)?;
+        let mut spec = specification(&described.pipeline.spec, &request.vhost, &request.broker)?;
+        spec.dead_letter.get_or_insert_default().survey = has_survey.then_some(true);
         let document = Document {
             api_version: format!("{GROUP}/{VERSION}"),
             kind: "RetryPipeline",
@@ -126,7 +128,7 @@ fn yaml(document: &Document<'_>) -> Result<String, ManifestWriteError> {
     Ok(String::from_utf8(out)?)
 }
 
-/// Parses a manifest as `redrive plan` would, and fails if it differs from `meant`.
+/// Parses a manifest as `redrive diff` would, and fails if it differs from `meant`.
 fn check(yaml: &str, meant: &topology::PipelineSpec) -> Result<(), ManifestWriteError> {
     let read = Manifests::of_text("import", yaml);
     if let Some(problem) = read.problems.first() {

@@ -137,6 +137,7 @@ impl TestVhost {
 
 fn all() -> ImportRequest {
     ImportRequest {
+        is_live: true,
         vhost: "/shop".to_owned(),
         queues: Vec::new(),
         work_queues: BTreeSet::new(),
@@ -172,6 +173,21 @@ fn assert_golden(name: &str, vhost: TestVhost, ends: CommandOutcome) {
 #[test]
 fn rabbitkit_queues_are_imported_without_changes() {
     assert_golden("import-rabbitkit.txt", rabbitkit(), CommandOutcome::Nothing);
+}
+
+#[test]
+fn survey_is_written_only_where_reads_are_known_to_be_safe() {
+    let has_survey =
+        |vhost: TestVhost, request: ImportRequest| vhost.import(&request).0.contains("survey: true");
+    let external = || ImportRequest { prefers_external: true, ..all() };
+    let with_dlq = |kind| TestVhost::default().leading("jobs", "jobs.dlq").queue(kind, "jobs.dlq", &[]);
+    let mut consumed = with_dlq(QueueType::Classic);
+    consumed.clients.consumers.insert("jobs.dlq".to_owned(), 1);
+
+    assert!(has_survey(with_dlq(QueueType::Classic), external()));
+    assert!(!has_survey(with_dlq(QueueType::Quorum), external()), "each read counts as a delivery");
+    assert!(!has_survey(consumed, external()));
+    assert!(!has_survey(with_dlq(QueueType::Classic), ImportRequest { is_live: false, ..external() }));
 }
 
 #[test]

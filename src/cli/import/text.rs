@@ -36,7 +36,7 @@ pub(super) fn comments(described: &ImportedPipeline) -> String {
             lines.push(format!("Applying it adds {ADDITIONS}, and takes these steps on the broker:"));
             lines.extend(steps.iter().take(STEPS).map(|step| format!("  {step}")));
             if steps.len() > STEPS {
-                lines.push(format!("  … and {} more: redrive plan shows all", steps.len() - STEPS));
+                lines.push(format!("  … and {} more: redrive diff shows all", steps.len() - STEPS));
             }
         }
     }
@@ -124,7 +124,7 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
     if found.plain > 0 {
         out.push_str(&format!(
             "{} without a part in dead-lettering: nothing to describe.\n  \
-             If consumers publish failed messages to such a queue, add --dead-letter-queue WORK_QUEUE=DLQ.\n",
+             If consumers publish failed messages to such a queue, add --dlq WORK_QUEUE=DLQ.\n",
             counted(commas(found.plain), "queue")
         ));
     }

@@ -32,11 +32,7 @@ and REDRIVE_BROKER_CA.
 Exit codes:
   0  the broker has the topology
   1  an error: wrong arguments, an invalid file, or an object that blocks a
-     pipeline
-
-Examples:
-  redrive apply -f orders.yaml --broker http://guest:guest@localhost:15672
-  redrive apply -f billing.yaml --broker nats://localhost:4222";
+     pipeline";
 
 /// The maximum number of rounds of planning and writing. A write needs only a few follow-up rounds, for example to
 /// delete what it has replaced.

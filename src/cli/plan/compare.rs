@@ -139,7 +139,7 @@ pub(super) fn pipeline(
     let (identity, inventory) =
         ownership::read(manifest, cluster_id, observed).map_err(|error| vec![error.to_string()])?;
     let pipeline = manifest
-        .pipeline(identity)
+        .pipeline_in(observed, identity)
         .map_err(|problems| problems.iter().map(ToString::to_string).collect::<Vec<_>>())?;
     check_broker(&pipeline, broker_state)?;
 

@@ -30,11 +30,7 @@ and REDRIVE_BROKER_CA.
 
 Exit codes:
   0  the topology is deleted
-  1  an error, or a queue contains messages
-
-Examples:
-  redrive delete -f orders.yaml --broker http://guest:guest@localhost:15672
-  redrive delete -f billing.yaml --broker nats://localhost:4222";
+  1  an error, or a queue contains messages";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

@@ -6,6 +6,7 @@ mod part_printer;
 mod questions;
 
 use std::fs::File;
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +22,6 @@ use tokio_util::sync::CancellationToken;
 use self::part_printer::PartPrinter;
 use super::edit::describe_examples;
 use super::error::{ReplayFlagError, ReplayStartError};
-use super::flags::QueueOrExchange;
 use super::interactive::confirm_start;
 use super::listing::describe_listing;
 use super::short_text::{ReplayText, TextLength, describe_new_failures};
@@ -36,6 +36,7 @@ use crate::brokers::interface::{Broker, Capabilities, ScanError};
 use crate::cli::broker_access::refuse_flags;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::framework_file::FrameworkFile;
+use crate::cli::place::QueueOrExchange;
 use crate::cli::queue_access::{ChosenQueue, request_read};
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
@@ -260,6 +261,9 @@ async fn plan_and_run(
         Ok(direct) => direct,
         Err(error) => return explain_missing_plan(error, arguments, spec, chosen),
     };
+    if !arguments.yes && std::io::stdin().is_terminal() {
+        direct.extend_deadlines();
+    }
     direct.may_discard_retries = arguments.direct.discard_retries;
     let is_copy_due = arguments.broker.has_ledger_file() && ledger_copy::announce(chosen).await;
     let ending = review_and_run(arguments, spec, chosen, direct).await?;

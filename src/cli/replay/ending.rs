@@ -24,7 +24,7 @@ pub(in crate::cli) enum Ending {
 }
 
 impl Ending {
-    /// The exit code. 2 is not used: it means "there are changes" in `redrive plan`.
+    /// The exit code. 2 is not used: it means "there are changes" in `redrive diff`.
     pub(in crate::cli) fn exit_code(self) -> ExitCode {
         ExitCode::from(self.number())
     }

@@ -62,7 +62,7 @@ pub(in crate::cli) enum ReplayFlagError {
     RetriesWithoutDiscard,
     #[error(
         "--to discard reaches no consumer: leave out --without-consumers, --wait-for-returns and the other flags \
-         that --help lists under Replay guard"
+         that --help-all lists under Replay guard"
     )]
     GuardWithDiscard,
 }

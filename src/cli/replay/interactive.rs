@@ -1,5 +1,6 @@
 //! `redrive replay PIPELINE` on a terminal: creates the replay suspended, shows its plan, asks, and follows it.
 
+use std::io::IsTerminal as _;
 use std::pin::pin;
 
 use kube::ResourceExt;
@@ -17,7 +18,7 @@ use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::cause_rows::read_pipeline_causes;
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
-use crate::actions::create::create;
+use crate::actions::create::{create, derive_deadline};
 use crate::actions::error::ActionError;
 use crate::brokers::interface::Capabilities;
 use crate::cli::confirm::ask;
@@ -25,7 +26,7 @@ use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::{CommandError, print};
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, Duration, ReplayOperation};
+use crate::resources::{DlqReplay, Duration};
 
 /// The time after which the operator ends a suspended replay that a killed command has left behind.
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
@@ -40,6 +41,9 @@ pub(super) async fn run(
     // The console would mistake an expiring plan with fingerprints for one of its own.
     if manifest.spec.select.as_ref().is_none_or(|select| select.fingerprints.is_empty()) {
         manifest.spec.plan_expires_after = Some(PLAN_LIFETIME);
+    }
+    if !arguments.yes && std::io::stdin().is_terminal() {
+        derive_deadline(cluster, &mut manifest.spec).await;
     }
     let mut interrupted = Box::pin(interruption()?);
     let mut screen = arguments.screen(&manifest, capabilities);
@@ -106,10 +110,7 @@ async fn review(
         )));
     }
     let stop = print_examples(cluster, replay).await?;
-    // A queue with leased reads has no list, and the reason would be a third of an ordinary replay's text.
-    if !capabilities.has_leased_reads || operation != ReplayOperation::Replay {
-        print_listing(cluster, replay, None, &stop, words).await?;
-    }
+    print_listing(cluster, replay, None, &stop, words).await?;
     if let Some(summary) = replay.summary() {
         let leaves_all = replay.planned_matches() == Some(0) && replay.unselected() > 0;
         let is_preview = replay.spec.dry_run && ending == Ending::Good && !leaves_all;

@@ -5,13 +5,13 @@ use redrive_replay::sqs::format::function_name;
 
 use super::ReplayArguments;
 use super::error::ReplayFlagError;
-use super::flags::QueueOrExchange;
 use crate::actions::create::generated_name;
 use crate::cli::CommandError;
 use crate::cli::accept_loss::to_accepted_losses;
+use crate::cli::place::QueueOrExchange;
 use crate::resources::{
     AfterRelease, Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure,
-    Pace, PipelineRef, Ramp, ReplayFrom, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
+    Pace, PipelineRef, Ramp, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
 };
 
 /// The minimum length of a justification, in characters.
@@ -32,7 +32,11 @@ pub(super) fn manifest(
     }
     let mut spec = DlqReplaySpec {
         pipeline_ref: PipelineRef { name: pipeline.to_owned() },
-        from: arguments.from.clone().map(from).transpose()?,
+        from: arguments
+            .from
+            .as_ref()
+            .map(|place| place.to_source().ok_or(ReplayFlagError::InvalidSource))
+            .transpose()?,
         to: arguments.to.clone().map(|place| to(place, arguments.to_key.as_deref())).transpose()?,
         select: given(arguments.select.to_selection()?),
         pace: given(pace(arguments)),
@@ -85,18 +89,6 @@ pub(super) fn manifest(
 /// `None` if the flags have left `part` at its default.
 fn given<T: Default + PartialEq>(part: T) -> Option<T> {
     (part != T::default()).then_some(part)
-}
-
-fn from(place: QueueOrExchange) -> Result<ReplayFrom, ReplayFlagError> {
-    match place {
-        QueueOrExchange::DeadLetter => Ok(ReplayFrom::DeadLetter {}),
-        QueueOrExchange::Quarantine(category) => Ok(ReplayFrom::Quarantine(Category { category })),
-        QueueOrExchange::ParkingLot => Ok(ReplayFrom::ParkingLot {}),
-        QueueOrExchange::Queue(name) | QueueOrExchange::Topic(name) => {
-            Ok(ReplayFrom::Queue(TargetQueue { name }))
-        }
-        _ => Err(ReplayFlagError::InvalidSource),
-    }
 }
 
 fn to(place: QueueOrExchange, key: Option<&str>) -> Result<ReplayTo, ReplayFlagError> {

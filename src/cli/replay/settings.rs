@@ -124,8 +124,9 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
         true => capabilities.kind.sentences().with_consumers,
         false => capabilities.kind.sentences().without_consumers,
     };
-    let unroutable =
-        capabilities.has_exchanges.then(|| format!(", and stops after {max_unroutable} unroutable"));
+    let unroutable = capabilities
+        .has_exchanges
+        .then(|| format!(", and stops after {max_unroutable} that RabbitMQ can't route"));
     // With leased reads, only the first test shows whether there is a consumer.
     let has_effect = !is_leased || !wait_for_returns.is_zero();
     let mut target =
@@ -149,7 +150,7 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
     let end = match wait_for_returns.is_zero() {
         true if is_leased => "sends no test first, and does not check for failures at its end".to_owned(),
         true => "does not check for failures at its end".to_owned(),
-        false => format!("waits for the results at its end, at least {}", span(*wait_for_returns)),
+        false => format!("after the last message, waits at least {} for failures", span(*wait_for_returns)),
     };
     match spec.operation() {
         ReplayOperation::Replay if spec.is_adaptive() => {

@@ -245,7 +245,11 @@ fn plan_at(
     let operation = replay.spec.operation();
     let mut out = overview(replay, plan, capabilities);
     if plan.colliding_ids > 0 {
-        row(&mut out, "Same id", &format!("{}, indistinguishable", number(plan.colliding_ids)));
+        row(
+            &mut out,
+            "Same id",
+            &format!("{}, which consumers can't tell apart by their id", number(plan.colliding_ids)),
+        );
     }
     for (name, parts) in settings(&replay.spec, capabilities) {
         for (index, part) in parts.iter().enumerate() {

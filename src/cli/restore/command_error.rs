@@ -11,6 +11,8 @@ const UNTOUCHED: &str = "No message was restored.";
 /// Text from the file is escaped.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::cli) enum RestoreCommandError {
+    #[error("the restore was not confirmed, and no message was restored")]
+    NotConfirmed,
     #[error(
         "--accept-loss: rejection and dlq-overflow apply only to replays: write expiry, overflow or queue-deletion"
     )]

@@ -36,6 +36,8 @@ use crate::resources::{
     TargetKind, TargetQueue,
 };
 
+const UNAPPROVABLE: &str = "this request needs an approval, and requests from this console can't be approved: use redrive \
+    replay, or ask an administrator to set the chart value console.approvals.names";
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;
 /// The highest value of `maxReplaysPerMessage`.
@@ -190,9 +192,13 @@ async fn render(
     let address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
     let messages = form.describe_messages(console, queue).await?;
+    let refusal = policy_refusal(console, queue, filter, kind, is_edit).or_else(|| {
+        let is_refused = is_unapprovable(console, policy.as_ref()?, kind, is_edit);
+        is_refused.then(|| html! { section.card #refusal { p { (capitalized(UNAPPROVABLE)) "." } } })
+    });
     let content = html! {
         h1 { (title) }
-        @if let Some(refusal) = policy_refusal(console, queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
+        @if let Some(refusal) = refusal { (refusal) } @else { form.card.form method="post" action=(address) {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(&problem)) } }
             @if kind == TargetKind::Discard { (discard_notice(is_direct || keeps_originals, capabilities)) }
             @if kind == TargetKind::WorkQueue && !is_edit { (FormMessages::find(console, &queue.source, &select).warning) }
@@ -298,6 +304,14 @@ fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Opti
     }
 }
 
+/// Whether the request needs an approval however few messages it moves, and no user may give it.
+fn is_unapprovable(console: &Console, policy: &ReplayPolicy, kind: TargetKind, is_edit: bool) -> bool {
+    let has_no_budget =
+        policy.resolved().messages_without_approval.map_or(policy.require_approval, |free| free == 0);
+    !console.allows_approval()
+        && (has_no_budget || kind == TargetKind::Discard || (is_edit && policy.edits_need_approval()))
+}
+
 fn approval(
     console: &Console,
     policy: &ReplayPolicy,
@@ -377,7 +391,8 @@ fn fields(
     }
 }
 
-/// Refuses a request whose plan would reveal data that the team console hides. The selection comes from the browser.
+/// Refuses a request that no user can approve, or whose plan would reveal data that the team console hides. The selection
+/// comes from the browser.
 async fn check_team_request(
     console: &Console,
     namespace: &str,
@@ -389,6 +404,11 @@ async fn check_team_request(
     let source = console.pipeline_queue(namespace, &spec.pipeline_ref.name, spec.from()).await?;
     let read = MessageData::read_by_plan(spec);
     source.access().require_visible(&read)?;
+    let policy =
+        source.pipeline().and_then(|pipeline| pipeline.spec.replay_policy.clone()).unwrap_or_default();
+    if is_unapprovable(console, &policy, spec.to().kind(), spec.edit().is_some()) {
+        return Err(ActionError::Forbidden(UNAPPROVABLE.to_owned()).into());
+    }
     if read.contains(&MessageData::Bodies) {
         source.access().log_read("plan", None);
     }
@@ -463,7 +483,7 @@ pub(super) async fn submit(
     console: &Console,
     namespace: String,
     filter: &MessageFilter,
-    wanted: DlqReplay,
+    mut wanted: DlqReplay,
     query: &str,
 ) -> PageResult {
     let pipeline = wanted.spec.pipeline_ref.name.clone();
@@ -475,12 +495,18 @@ pub(super) async fn submit(
     let cluster = console.cluster_for(&namespace, &pipeline)?;
     console.cluster_for(&namespace, &wanted.name_any())?;
     check_team_request(console, &namespace, &wanted.spec).await?;
+    create::derive_deadline(&cluster, &mut wanted.spec).await;
     let created = match create::create(&cluster, wanted.clone(), false).await {
         Err(ActionError::Conflict(_)) => {
             let existing = cluster.api::<DlqReplay>().get(&wanted.name_any()).await?;
             // The second request of a double click may arrive after the replay has started.
-            let spec =
-                DlqReplaySpec { requested_by: None, suspend: true, approval: None, ..existing.spec.clone() };
+            let spec = DlqReplaySpec {
+                requested_by: None,
+                suspend: true,
+                approval: None,
+                deadline: wanted.spec.deadline,
+                ..existing.spec.clone()
+            };
             if spec == wanted.spec { existing } else { create::create(&cluster, wanted, true).await? }
         }
         created => created?,

@@ -121,7 +121,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     }
     // Users rely on the announced check, so neither time nor another replay removes it.
     let unless_announced = |by, max_messages| match replay.lacks_approval() {
-        true => missing(&format!("the {} has already asked for an approval", replay.spec.operation().noun())),
+        true => missing(&format!("the {} was already awaiting approval", replay.spec.operation().noun())),
         false => given(by, max_messages),
     };
     let Some(budget) = budget(pipeline) else {
@@ -162,7 +162,7 @@ fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64, words: B
         counted(needed, words.message)
     );
     match left < budget {
-        true => format!("{why} ({budget} in 24 hours, less those of earlier replays)"),
+        true => format!("{why} ({budget} in 24 hours, minus the messages that earlier replays have moved)"),
         false => why,
     }
 }

@@ -37,11 +37,11 @@ pub(super) fn scheduled(timing: &RecoveryTiming, until: u64) -> String {
     if count.due == 0 && count.next_due == Some(until) {
         format!("the remaining messages wait for their delays, so recovery replays the first at {time}")
     } else if timing.pause_for_reads().is_some() {
-        format!("reading the dead-letter queue is slow, so recovery spares the broker until {time}")
+        format!("reading the dead-letter queue is slow, so recovery does not read it again until {time}")
     } else if count.due > 0 {
         format!("recovery pauses between two replays, and tests the due messages at {time}")
     } else {
-        format!("recovery collects dead letters into one batch, and tests those that are due at {time}")
+        format!("recovery waits for further dead letters, and tests the due ones at {time}")
     }
 }
 

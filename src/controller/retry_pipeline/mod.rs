@@ -257,7 +257,7 @@ impl Reconciliation<'_> {
             let needs_second_read = |this: &Self, state: &PipelineState, vhost: &VhostState| {
                 round == 0 && this.would_forget_bindings(state, vhost)
             };
-            let (observation, comparison) = Box::pin(self.observe()).await?;
+            let (observation, comparison) = Box::pin(self.observe_with_source_type()).await?;
             drift::add_drift(&mut self.drift, &comparison.drift);
             if !comparison.writes {
                 if needs_second_read(self, &comparison.state, &observation.state) {
@@ -284,6 +284,17 @@ impl Reconciliation<'_> {
             }
         }
         Err(Obstacle::Vhost(VhostError::Raced("the pipeline".to_owned())))
+    }
+
+    /// As [`Self::observe`], and repeats it if the existing work queue decides the pipeline's queue type.
+    async fn observe_with_source_type(&mut self) -> Result<(Observation, Box<Comparison>), Obstacle> {
+        let (observation, comparison) = Box::pin(self.observe()).await?;
+        let Some(pipeline) = self.pipeline.for_existing_source(&observation.state.observed) else {
+            return Ok((observation, comparison));
+        };
+        drop((observation, comparison));
+        self.pipeline = Arc::new(pipeline);
+        Box::pin(self.observe()).await
     }
 
     /// Reads the vhost and compares. The pipeline's own objects are enough for most edits; otherwise the whole vhost is

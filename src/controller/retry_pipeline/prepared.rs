@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use redrive_topology::model::Args;
+use redrive_topology::observed::Observed;
 use redrive_topology::ownership::{Inventory, QueueClaim};
 use redrive_topology::spec::Identity;
 use redrive_topology::validate::{Pipeline, Problem, validate};
 
 use super::{applied, inventory, takeover, uid};
-use crate::resources::{ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec};
+use crate::resources::{ChosenQueueType, ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec, Source};
 
 /// A pipeline to compare with its vhost.
 pub(crate) struct PreparedPipeline {
@@ -28,9 +29,31 @@ pub(crate) struct PreparedPipeline {
 impl PreparedPipeline {
     /// Checks the specification, and reads what the status records.
     pub(crate) fn new(object: Arc<RetryPipeline>, cluster: &str) -> Result<Self, Vec<Problem>> {
-        let source_arguments = source_arguments(&object);
+        let source_type = object.applied_source_type().unwrap_or_default();
+        Self::with_source_type(object, cluster, source_type)
+    }
+
+    /// The pipeline with the type of the existing work queue. `None` if nothing changes, or the spec needs another type.
+    pub(super) fn for_existing_source(&self, observed: &Observed) -> Option<Self> {
+        let spec = &self.object.spec;
+        let source_type =
+            spec.with_source_type(spec.existing_source_type(observed)).source.queue.queue_type();
+        if self.object.applied_source_type().is_some() || self.pipeline.spec.source.kind == source_type.into()
+        {
+            return None;
+        }
+        Self::with_source_type(self.object.clone(), &self.pipeline.identity.cluster, source_type).ok()
+    }
+
+    fn with_source_type(
+        object: Arc<RetryPipeline>,
+        cluster: &str,
+        source_type: ChosenQueueType,
+    ) -> Result<Self, Vec<Problem>> {
+        let source_arguments = source_arguments(&object, &object.spec.with_source_type(source_type).source);
         let check = |spec: &RetryPipelineSpec| {
-            let pipeline = validate(identity(&object, cluster), spec.to_topology());
+            let pipeline =
+                validate(identity(&object, cluster), spec.with_source_type(source_type).to_topology());
             pipeline.map(|pipeline| Pipeline {
                 source_arguments: source_arguments.clone(),
                 pauses_retries: object.should_pause_retries(),
@@ -60,8 +83,7 @@ impl PreparedPipeline {
 }
 
 /// The arguments of a Shared work queue, as the client contract records them.
-fn source_arguments(object: &RetryPipeline) -> Args {
-    let source = &object.spec.source;
+fn source_arguments(object: &RetryPipeline, source: &Source) -> Args {
     let is_source =
         |queue: &&ContractQueue| queue.name == source.queue.name && queue.type_ == source.queue.queue_type();
     let recorded = object.status.iter().flat_map(|status| &status.client_contract).find(is_source);

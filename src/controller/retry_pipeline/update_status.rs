@@ -5,7 +5,7 @@ mod size;
 
 use kube::{Client, ResourceExt};
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, QueuePurpose as TopologyRole};
-use redrive_topology::model::Queue;
+use redrive_topology::model::{Queue, QueueType};
 use redrive_topology::observed::Totals;
 use redrive_topology::ownership::Inventory;
 use redrive_topology::plan::PendingEdit;
@@ -161,7 +161,7 @@ pub(super) fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq:
     let spec = &object.spec;
     let retry = spec.retry.as_ref();
     let mode = spec.mode();
-    let source_type = spec.source.queue.queue_type();
+    let source_type = chosen_type(pipeline.spec.source.kind);
     let counted =
         source_type == ChosenQueueType::Quorum && mode != RetryMode::Native && spec.declares_routing();
     let jitter = retry.and_then(|retry| retry.jitter.as_ref()).filter(|_| pipeline.spec.mode.has_tiers());
@@ -206,11 +206,14 @@ fn default_limit() -> i32 {
     i32::try_from(DEFAULT_DELIVERY_LIMIT).unwrap_or(i32::MAX)
 }
 
+fn chosen_type(kind: QueueType) -> ChosenQueueType {
+    if kind == QueueType::Classic { ChosenQueueType::Classic } else { ChosenQueueType::Quorum }
+}
+
 fn contract(queue: &Queue) -> ContractQueue {
-    let classic = queue.kind == redrive_topology::model::QueueType::Classic;
     ContractQueue {
         name: queue.name.clone(),
-        type_: if classic { ChosenQueueType::Classic } else { ChosenQueueType::Quorum },
+        type_: chosen_type(queue.kind),
         arguments: (&queue.arguments).into(),
     }
 }

@@ -97,7 +97,7 @@ fn watched_queues(object: &RetryPipeline) -> WatchedQueues {
         has_tiers: matches!(mode, RetryMode::Broker | RetryMode::Application),
         has_external_dlq: object.spec.has_external_dlq(),
         is_native: mode == RetryMode::Native,
-        is_quorum: object.spec.source.queue.queue_type() == ChosenQueueType::Quorum,
+        is_quorum: object.resolved_spec().source.queue.queue_type() == ChosenQueueType::Quorum,
         is_shared: object.spec.source.ownership() == Ownership::Shared,
     }
 }

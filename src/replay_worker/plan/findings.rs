@@ -13,7 +13,7 @@ use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 
 use crate::resources::conditions::cut;
-use crate::resources::{Finding, MAX_FINDING, ReplayPlan, Severity};
+use crate::resources::{Finding, MAX_FINDING, ReplayPlan, Severity, sufficient_deadline};
 
 /// A finding for missed messages. The scan limit and other consumers have their own findings.
 pub(super) fn check_coverage(
@@ -44,6 +44,21 @@ pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64, words: Brok
         message: format!(
             "an adaptive replay must read the whole {queue} to see the {messages} that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
         , messages = words.messages, queue = words.queue),
+    })
+}
+
+/// Recovery needs no warning, because its next replay continues.
+pub(super) fn check_deadline(run: &RunSettings, shown: &ReplayPlan, words: BrokerWords) -> Option<Finding> {
+    let expected = shown.expected_duration?.to_std();
+    (expected > run.limits.deadline && run.criteria.recovery.is_none()).then(|| Finding {
+        severity: Severity::Warning,
+        check: FindingCode::DeadlineTooShort.to_string(),
+        message: format!(
+            "the deadline ends the replay before all {} have moved: set {} to {}, or raise the rate",
+            words.messages,
+            run.names.name(NamedSetting::DEADLINE),
+            sufficient_deadline(expected)
+        ),
     })
 }
 

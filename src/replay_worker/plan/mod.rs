@@ -32,8 +32,8 @@ use tokio_util::sync::CancellationToken;
 use self::failing_causes::check_failing_causes;
 pub(crate) use self::findings::check_discard;
 use self::findings::{
-    add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_originals,
-    routing_key_finding,
+    add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_deadline,
+    check_originals, routing_key_finding,
 };
 pub(crate) use self::keys::needs_history;
 use self::keys::{add_keys, key_findings, revise_compacted_target};
@@ -206,6 +206,7 @@ pub(crate) async fn complete_plan(
     };
     shown.expected_duration =
         shown.expected_duration.map(|paced| add_guard_waits(paced, run, check, &counter));
+    shown.findings.extend(check_deadline(run, &shown, words));
     shown.findings.extend(check_coverage(&coverage, &shown, words));
     if let Some(names) = counter.groups.planned_names() {
         let groups = counter.groups.to_stored_list();

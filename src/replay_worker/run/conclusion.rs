@@ -148,7 +148,7 @@ fn with_unverified_moves(
     let clauses = [
         for_deadline.map(|count| format!("{count} moved without waiting for results, to meet the deadline")),
         without_evidence.map(|count| {
-            format!("not verified: {count} moved while nothing showed the results of earlier ones")
+            format!("not verified: {count} moved although the broker did not show the consumers' progress")
         }),
     ];
     clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause))

@@ -22,6 +22,7 @@ pub use accepted_loss::AcceptedLoss;
 pub(crate) use account::MAX_ACCOUNT_FIELD;
 pub use account::OidcAccount;
 pub(crate) use cause_result::CauseResult;
+pub(crate) use derived_pace::sufficient_deadline;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 use kube::CustomResource;
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};

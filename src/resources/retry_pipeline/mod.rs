@@ -18,6 +18,7 @@ mod recovery;
 mod replay_policy;
 mod retry;
 mod source;
+mod source_type;
 mod sqs;
 mod sqs_rules;
 mod status;

@@ -93,7 +93,8 @@ pub struct SourceQueue {
     #[schemars(schema_with = "schema::own_name")]
     pub name: String,
 
-    /// The queue's type: quorum (default) or classic. Immutable.
+    /// The queue's type: quorum (default) or classic. Immutable. With ownership Shared or External, an existing classic
+    /// queue needs no type: status.effective.sourceType shows the type that Redrive has found.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub type_: Option<ChosenQueueType>,
 

@@ -33,7 +33,8 @@ impl RetryPipeline {
         };
         let effective = self.status.as_ref().and_then(|status| status.effective.as_ref());
         let shares_dlq = effective.is_some_and(|effective| effective.dead_letter.shared);
-        validate(identity, self.spec.to_topology()).map(|pipeline| Pipeline { shares_dlq, ..pipeline })
+        validate(identity, self.resolved_spec().to_topology())
+            .map(|pipeline| Pipeline { shares_dlq, ..pipeline })
     }
 }
 

@@ -72,7 +72,7 @@ async fn prompt_lifts_the_default_limit_only_after_yes_and_keeps_the_policy(
     .await;
 }
 
-fn answer_on_terminal(inner: &Command, version: Version, answer: &str) -> String {
+pub(crate) fn answer_on_terminal(inner: &Command, version: Version, answer: &str) -> String {
     let mut terminal = Command::new("python3");
     terminal
         .args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])"])

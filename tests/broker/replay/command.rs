@@ -12,7 +12,7 @@ use lapin::options::QueueDeclareOptions;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::topology::model::QueueType::{Classic, Quorum};
 use redrive_testkit::authority::Authority;
-use redrive_testkit::terminal::{assert_brief, on_screen};
+use redrive_testkit::terminal::{assert_one_question, on_screen};
 use redrive_testkit::tls_listener::{Listener, Protocol, Shows};
 use rstest::rstest;
 use serde_json::Value;
@@ -362,7 +362,7 @@ async fn replay_moves_messages_over_tls(#[values(V43, V40)] version: Version) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ordinary_replay_asks_once_in_few_words() {
+async fn ordinary_replay_asks_once() {
     in_vhost(V43, "direct-brief", async |v| {
         v.queue(DLQ, Classic, []).await;
         v.bind("amq.fanout", DLQ, "", []).await;
@@ -383,7 +383,7 @@ async fn ordinary_replay_asks_once_in_few_words() {
         let Ended { code, out, .. } = feed(&mut on_screen(&command(&v, "replay")), "y\n").into();
 
         assert_eq!(code, 0, "{out}");
-        assert_brief(&out);
+        assert_one_question(&out);
         handled.abort();
         fs::remove_dir_all(directory(&v)).unwrap();
     })

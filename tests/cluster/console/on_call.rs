@@ -1,4 +1,4 @@
-//! Eight jobs of an incident on the README's pipeline, while orders keep failing and others wait in its retry queues.
+//! Eight jobs of an incident on `examples/on-call.yaml`, while orders keep failing and others wait in its retry queues.
 //! `tests/console/on-call.mjs` has what the users do.
 
 use std::cell::RefCell;
@@ -30,7 +30,7 @@ const BAD_ADDRESS: Range<u64> = 4_700..4_720;
 const STOPPED: Range<u64> = 5_000..5_100;
 const DISCARDED: [u64; 3] = [4_701, 4_703, 4_705];
 const FIRST_ONGOING: u64 = 10_000;
-/// Orders with this fault are rejected, and pass through the README's retry queues for twelve minutes.
+/// Orders with this fault are rejected, and pass through the pipeline's retry queues for twelve minutes.
 const RETRIED_FAULT: &str = "GatewayError";
 const FIRST_RETRIED: u64 = 1_000_000;
 /// The promised 15 seconds after the last acknowledgement, and as much again for a busy machine.
@@ -112,11 +112,8 @@ async fn consume(wire: &Wire, handled: &RefCell<Vec<Order>>) {
 }
 
 /// Only the namespace and the vhost are added, which keep tests apart.
-fn readme_manifest(world: &World) -> Value {
-    let blocks = include_str!("../../../README.md").split("```");
-    let mut blocks = blocks.filter_map(|block| block.strip_prefix("yaml"));
-    let text = blocks.find(|block| block.contains("kind: RetryPipeline")).unwrap();
-    let mut manifest: Value = serde_yaml::from_str(text).unwrap();
+fn example_manifest(world: &World) -> Value {
+    let mut manifest: Value = serde_yaml::from_str(include_str!("../../../examples/on-call.yaml")).unwrap();
     manifest["metadata"]["namespace"] = json!(world.namespace);
     manifest["spec"]["vhost"] = json!(world.vhost);
     manifest
@@ -216,7 +213,7 @@ async fn assert_exact_moves(world: &World, wire: &Wire, published: &[u64], handl
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn eight_jobs_on_the_readme_manifest_move_exactly_the_chosen_orders() {
+async fn eight_jobs_on_the_example_manifest_move_exactly_the_chosen_orders() {
     let mut world = World::for_replays("on-call").await;
     let defaults = OperatorSettings::default();
     world.settings.poll_interval = defaults.poll_interval;
@@ -225,7 +222,7 @@ async fn eight_jobs_on_the_readme_manifest_move_exactly_the_chosen_orders() {
     policies.cover_namespace(&world.namespace).await;
     fill_emails_dlq(&world).await;
     world.start();
-    world.create(readme_manifest(&world)).await;
+    world.create(example_manifest(&world)).await;
     world.ready("orders").await;
 
     let wire = Wire::open(&world).await;

@@ -1,4 +1,4 @@
-//! `redrive plan -o asyncapi`, read by the official parser.
+//! `redrive diff -o asyncapi`, read by the official parser.
 
 use std::process::Command;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrive_testkit::sqs::{Effect, Injection, TestMessage};
-use redrive_testkit::terminal::assert_brief;
+use redrive_testkit::terminal::assert_one_question;
 use serde_json::json;
 
 use super::scene::{DLQ, QUEUE, SqsScene, with_secret, without_wait};
@@ -134,13 +134,13 @@ async fn worker_with_a_secret_moves_a_whole_fifo_group_and_logs_each_message() {
 }
 
 #[tokio::test]
-async fn ordinary_replay_asks_once_in_few_words() {
+async fn ordinary_replay_asks_once() {
     let mut scene = SqsScene::new("sqs-brief").await;
     scene.fail(QUEUE, &numbered("order", 5)).await;
     scene.start(json!({"replayPolicy": {"preset": "OnCall"}})).await;
     let _consumer = scene.sqs.consume(QUEUE, |_| true);
     let (code, screen) = on_terminal(&scene.world, "replay orders -j fixed-in-4.2.1", "y\n").await;
     assert_eq!(code, 0, "{screen}");
-    assert_brief(&screen);
+    assert_one_question(&screen);
     scene.world.leave().await;
 }

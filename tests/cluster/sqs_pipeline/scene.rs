@@ -55,7 +55,7 @@ impl SqsScene {
         manifest
     }
 
-    /// Starts the operator, and waits until the pipeline is Ready. Its role has only the policy of `redrive plan`.
+    /// Starts the operator, and waits until the pipeline is Ready. Its role has only the policy of `redrive diff`.
     pub(crate) async fn start(&mut self, fields: Value) {
         let manifest = self.manifest("orders", fields);
         let planned: Ended =

@@ -153,7 +153,8 @@ fn operator_pod_has_a_restricted_security_context() {
 
 #[test]
 fn operator_accepts_every_rendered_environment_variable() {
-    let output = Command::new(env!("CARGO_BIN_EXE_redrive")).args(["controller", "--help"]).output().unwrap();
+    let output =
+        Command::new(env!("CARGO_BIN_EXE_redrive")).args(["controller", "--help-all"]).output().unwrap();
     // A line may end within `[env: NAME=]`.
     let help = text(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
     let mut seen = Vec::new();

@@ -1,4 +1,4 @@
-//! `redrive plan` on a terminal.
+//! `redrive diff` on a terminal.
 
 use std::process::Command;
 

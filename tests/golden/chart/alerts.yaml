@@ -46,6 +46,28 @@ spec:
         labels:
           severity: critical
           team: messaging
+      - alert: RedriveNewOutage
+        annotations:
+          description: '{{ with printf "sort_desc(topk(10, pipeline:redrive_outage:start_time{owner=%q,resource_namespace=~%q}
+            > time() - 3600))" $labels.owner (or $labels.resource_namespace ".+") | query
+            -}} Messages are no longer processed in {{ range $i, $_ := . }}{{ if $i }},
+            {{ end }}{{ .Labels.resource_namespace }}/{{ .Labels.pipeline }}{{ end }}.
+            RedriveOutage was already firing for an earlier problem. Run `redrive status
+            -n {{ first . | label "resource_namespace" }}` to find out why. {{- end }}'
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivenewoutage
+          summary: New outage in the pipelines of {{ or $labels.owner $labels.resource_namespace
+            }}
+        expr: |
+          time() - team:redrive_outage:latest_start_time < 45 * 60
+          and on (owner, resource_namespace) (
+            ALERTS{alertname="RedriveOutage",alertstate="firing"} offset 5m
+            unless on (owner, resource_namespace) time() - team:redrive_outage:latest_start_time offset 5m <= 65 * 60
+            or ALERTS{alertname="RedriveNewOutage"}
+          )
+        for: 0m
+        labels:
+          severity: critical
+          team: messaging
     - name: redrive-dead-letters
       rules:
       - alert: RedriveDlqDeep
@@ -1119,6 +1141,16 @@ spec:
             or ALERTS{outage="true",owner="",alertname="RedriveOutageUnresolved"}
           )
         record: team:redrive_outage_alerts:count
+      - expr: |
+          pipeline:redrive_outage:start_time and last_over_time(pipeline:redrive_outage:dead_letters[1h])
+          or pipeline:redrive_outage:start_time
+          and on () max_over_time(ALERTS{alertname=~"RedriveOperatorDown|RedriveNoLeader",alertstate="firing"}[1h])
+          or time() + 0 * pipeline:redrive_outage:dead_letters
+        record: pipeline:redrive_outage:start_time
+      - expr: |
+          max by (owner) (pipeline:redrive_outage:start_time{owner!=""})
+          or max by (resource_namespace) (pipeline:redrive_outage:start_time{owner=""})
+        record: team:redrive_outage:latest_start_time
     - name: redrive-slo
       rules:
       - expr: pipeline:redrive_acknowledged:rate5m + pipeline:redrive_dead_letters:rate5m

@@ -2,6 +2,7 @@
 
 mod accounting;
 mod controls;
+mod deadline;
 mod failures;
 mod guard;
 mod released_queue;

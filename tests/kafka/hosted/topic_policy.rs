@@ -42,9 +42,9 @@ async fn plan_fails_with_the_text_of_a_policy_that_denies_the_ledger() {
 async fn file_replaces_a_ledger_that_the_policy_denies() {
     let orders = orders_with_denied_ledger().await;
 
-    orders.replay(&[DEADLINE, "--ledger=file"]).succeeds();
+    orders.replay(&[DEADLINE, "--ledger-file=file"]).succeeds();
 
     assert_eq!(orders.replayed().await, ["a", "b"]);
-    assert_eq!(orders.count(&["--ledger=file"]), 0);
+    assert_eq!(orders.count(&["--ledger-file=file"]), 0);
     assert!(!orders.kafka.topics().await.contains(&orders.ledger));
 }

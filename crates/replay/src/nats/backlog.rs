@@ -43,7 +43,7 @@ impl ConsumerBacklog<'_> {
             )
         } else {
             format!(
-                "the backlog of consumer {name} is about to outrun the copies in stream {recent}, and terminated \
+                "the backlog of consumer {name} will soon exceed the limits of stream {recent}, and terminated \
                  messages would then be lost: raise the {} of that stream",
                 self.find_near_limit()?
             )

@@ -268,7 +268,12 @@ fn advice(wanted: &DesiredQueue, found: &ObservedQueue, was_in_use: bool) -> Str
             return "; it has its own dead-letter exchange: `redrive import --external` prints a pipeline that keeps it".to_owned();
         }
         if shared_mismatches(&Queue { kind: found.kind, ..queue.clone() }, &Args::new(), found).is_empty() {
-            let ownership = if wanted.is_shared() { "" } else { " and source.ownership: Shared" };
+            let ownership = if wanted.is_shared() { "" } else { ", and set source.ownership: Shared" };
+            if found.kind == QueueType::Classic {
+                return format!(
+                    "; to use this queue, leave out source.queue.type and any setting that needs a quorum queue{ownership}"
+                );
+            }
             return format!(
                 "; to use this queue, set source.queue.type: {}{ownership}. The type is immutable, so if the \
                  RetryPipeline exists, delete it and apply it again. With deletionPolicy Retain (the default), all \

@@ -136,7 +136,7 @@ impl<'a> QueueGraph<'a> {
         let others: Vec<&str> = others.collect();
         (!others.is_empty()).then(|| {
             format!(
-                "{dlq} also takes the dead letters of {}: replays of this pipeline leave those in the queue.",
+                "{dlq} also takes the dead letters of {}: replays of this pipeline skip the messages of other work queues.",
                 retries::shown(&others)
             )
         })
@@ -155,7 +155,7 @@ impl<'a> QueueGraph<'a> {
             several => {
                 let names: Vec<&str> = several.iter().map(|exchange| exchange.name.as_str()).collect();
                 remarks.push(format!(
-                    "{queue} is bound to {}, but a RetryPipeline declares at most one exchange: their application keeps them.",
+                    "{queue} is bound to {}, but a RetryPipeline declares at most one exchange: your application must keep declaring these exchanges.",
                     retries::shown(&names)
                 ));
             }

@@ -238,7 +238,7 @@ impl ImportState<'_> {
                     queue: queue.to_owned(),
                     related: dlqs.iter().map(|dlq| (*dlq).to_owned()).collect(),
                     why,
-                    instead: "correct --dead-letter-queue, or leave it out".to_owned(),
+                    instead: "correct --dlq, or leave it out".to_owned(),
                 }),
             }
             let related = graph.related(queue).into_iter().filter(|name| !sources.contains(name.as_str()));

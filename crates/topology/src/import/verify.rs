@@ -23,7 +23,7 @@ const REFUSED: &str = "the arguments of a queue can't be changed: stop the clien
 pub(super) const NEW_WORK_QUEUE: &str = "let the application declare a new quorum queue without x-dead-letter arguments, create a \
      RetryPipeline for it with source.ownership External, and once that is Ready, bind the new queue before you \
      unbind the old one. Let publishers that name the old queue name the new one. Consume from both until the old one \
-     and its retry queues are empty; messages that come while both are bound are in both";
+     and its retry queues are empty; while both queues are bound, each receives every new message";
 
 /// What to do where no manifest describes the existing topology.
 pub const BY_HAND: &str = "write a RetryPipeline by hand, or leave it as it is";

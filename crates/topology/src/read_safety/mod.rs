@@ -223,4 +223,11 @@ impl<'a> ReadVhost<'a> {
         let refusal = facts.refusal(ReaderOptions { allows_unknown, is_periodic: false })?;
         Some(format!("{UNREADABLE_WARNING}: {refusal}"))
     }
+
+    /// Whether the queue's settings are known to be safe for the operator's periodic reads.
+    pub fn allows_survey(&self, queue: &'a str) -> bool {
+        let facts = self.facts(queue, &ReportedQueue { bytes: Some(0), ..ReportedQueue::default() });
+        let reader = ReaderOptions { allows_unknown: false, is_periodic: true };
+        facts.is_some_and(|facts| facts.refusal(reader).is_none())
+    }
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use redrive_replay::kafka::topic::LEDGER_SUFFIX;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, sleep};
 
@@ -54,13 +53,12 @@ impl DeadLetterTopics {
     }
 
     fn new_topic(&self, name: &str) -> DeadLetterTopic {
-        let ledger = self.options.ledger_topic.clone().unwrap_or_else(|| format!("{name}{LEDGER_SUFFIX}"));
         DeadLetterTopic {
             client: self.client.clone(),
             schemas: self.schemas.clone(),
             name: name.to_owned(),
             group: self.options.consumer_group.clone(),
-            shared: AsyncMutex::new(SharedLedger::new(self.client.clone(), ledger)),
+            shared: AsyncMutex::new(SharedLedger::of_topic(self.client.clone(), name, &self.options)),
             file: self.options.ledger_file.clone().map(LedgerFile::new),
             last_holder: Arc::default(),
             cache: AsyncMutex::default(),

@@ -14,6 +14,7 @@ mod file;
 pub(crate) mod fuzz;
 mod index;
 mod log_end;
+mod names;
 mod offset_set;
 mod reader;
 mod reopen;

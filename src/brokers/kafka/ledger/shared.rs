@@ -3,13 +3,14 @@
 //! Entries name their dead-letter topics by id, so several topics can share a ledger. If the ledger loses its last
 //! entries, their records count as dead letters again, except in a process that has already read those entries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::LEDGER_SUFFIX;
 
 use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
 use super::log_end::TopicInstance;
+use super::names::LedgerNames;
 use super::state::LedgerContents;
 use super::status::LedgerAccess;
 use crate::brokers::interface::BrokerError;
@@ -17,11 +18,14 @@ use crate::brokers::kafka::client::{
     KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Operation, RecordProducer, Topic,
     TopicCreation,
 };
-use crate::brokers::kafka_options::{LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
+use crate::brokers::kafka_options::{KafkaOptions, LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
 
 pub(super) struct SharedLedger {
     client: KafkaClient,
     pub(super) name: String,
+    /// Whether the user or the pipeline has chosen the name.
+    is_named: bool,
+    names: LedgerNames,
     /// `None` unless its entries can be read.
     topic: Option<Topic>,
     pub(super) access: LedgerAccess,
@@ -39,12 +43,25 @@ struct LedgerLeader {
     connections: BTreeMap<i32, LeaderConnection>,
 }
 
+fn default_name(topic: &str) -> String {
+    format!("{topic}{LEDGER_SUFFIX}")
+}
+
 impl SharedLedger {
-    pub(super) fn new(client: KafkaClient, name: String) -> Self {
+    /// Unless `options` name the ledger, it is the one that this machine remembers, or the default one.
+    pub(super) fn of_topic(client: KafkaClient, topic: &str, options: &KafkaOptions) -> Self {
+        let name = options.ledger_topic.clone().unwrap_or_else(|| default_name(topic));
+        let names = LedgerNames { directory: options.ledger_names.clone() };
+        Self { is_named: options.ledger_topic.is_some(), names, ..Self::new(client, name) }
+    }
+
+    fn new(client: KafkaClient, name: String) -> Self {
         let contents = LedgerContents::default();
         Self {
             client,
             name,
+            is_named: true,
+            names: LedgerNames::default(),
             topic: None,
             access: LedgerAccess::default(),
             contents,
@@ -66,25 +83,34 @@ impl SharedLedger {
 
     /// Checks the topic, and reads its new records. Safe to cancel.
     pub(super) async fn refresh(&mut self, about: &TopicIdentity) -> Result<(), BrokerError> {
-        let access = self.read(about).await?;
+        let usual = self.names.recall(about).unwrap_or_else(|| default_name(&about.topic));
+        if !self.is_named && self.name != usual {
+            self.name.clone_from(&usual);
+            self.forget_entries(about.clone());
+        }
+        let mut access = self.read(about).await?;
         let is_known = !matches!(access, LedgerAccess::Hidden | LedgerAccess::Unsafe(_));
-        self.access = if is_known && self.contents.started.is_none() {
-            self.check_default_ledger(about).await?.map_or(access, LedgerAccess::Unsafe)
-        } else {
-            access
-        };
+        if is_known && self.contents.started.is_none() {
+            for other in BTreeSet::from([usual, default_name(&about.topic)]) {
+                access = self.check_other_ledger(other, about).await?.map_or(access, LedgerAccess::Unsafe);
+            }
+        }
+        self.access = access;
         Ok(())
     }
 
     /// Why this ledger must not be started: with two ledgers, each would repeat the replays of the other.
-    async fn check_default_ledger(&self, about: &TopicIdentity) -> Result<Option<String>, BrokerError> {
-        let name = format!("{}{LEDGER_SUFFIX}", about.topic);
+    async fn check_other_ledger(
+        &self,
+        name: String,
+        about: &TopicIdentity,
+    ) -> Result<Option<String>, BrokerError> {
         if name == self.name || name.len() > MAX_TOPIC_LENGTH {
             return Ok(None);
         }
-        let mut default = Self::new(self.client.clone(), name.clone());
-        let is_fit = matches!(default.read(about).await?, LedgerAccess::Writable | LedgerAccess::ReadOnly);
-        Ok((is_fit && default.contents.started.is_some()).then(|| {
+        let mut other = Self::new(self.client.clone(), name.clone());
+        let is_fit = matches!(other.read(about).await?, LedgerAccess::Writable | LedgerAccess::ReadOnly);
+        Ok((is_fit && other.contents.started.is_some()).then(|| {
             format!(
                 "lists no replay of this topic, whose ledger is {name:?}: correct the name, or leave it out"
             )
@@ -180,6 +206,11 @@ impl SharedLedger {
         if self.access == LedgerAccess::Writable && self.contents.started.is_none() {
             let start = self.to_record("start", LedgerEvent::Started(jiff::Timestamp::now()));
             self.append(&self.client.ledger_producer(), vec![start]).await?;
+        }
+        let about = &self.contents.about;
+        let is_unusual = self.name != default_name(&about.topic) || self.names.recall(about).is_some();
+        if self.access == LedgerAccess::Writable && is_unusual {
+            self.names.remember(about, &self.name);
         }
         Ok(())
     }

@@ -87,10 +87,7 @@ fn queue_with_consumers_is_not_an_error_queue_despite_its_name() {
 fn an_error_queue_of_unknown_work_queues_is_reported_with_the_flag_that_imports_it() {
     let vhost = || queues(&["a", "a.old", "b", "wolverine-dead-letter-queue"]);
     let (found, report) = pipelines(vhost(), &[]);
-    assert!(
-        found.is_empty() && report.contains("--dead-letter-queue WORK_QUEUE=wolverine-dead-letter-queue"),
-        "{report}"
-    );
+    assert!(found.is_empty() && report.contains("--dlq WORK_QUEUE=wolverine-dead-letter-queue"), "{report}");
     let (found, report) =
         pipelines(vhost(), &["a=wolverine-dead-letter-queue", "b=wolverine-dead-letter-queue", "a=a.old"]);
     assert_eq!(found, ["a=wolverine-dead-letter-queue+a.old", "b=wolverine-dead-letter-queue"]);

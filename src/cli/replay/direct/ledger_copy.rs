@@ -1,4 +1,4 @@
-//! Reports that a replay copies the entries of `--ledger` into the shared ledger.
+//! Reports that a replay copies the entries of `--ledger-file` into the shared ledger.
 
 use crate::brokers::interface::LedgerState;
 use crate::cli::queue_access::ChosenQueue;

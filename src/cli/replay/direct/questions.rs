@@ -32,7 +32,7 @@ pub(super) async fn ask_before_plan(
         return Ok(None);
     };
     if let Some(file) = ledger.file.as_ref().filter(|file| !file.exists()) {
-        eprintln!("warning: --ledger: {file:?} is a new file, so it lists no earlier replay");
+        eprintln!("warning: --ledger-file: {file:?} is a new file, so it lists no earlier replay");
     }
     arguments.broker.kafka.warn_of_new_ledger(&ledger);
     if let Some(replay) = &ledger.claimed_by {
@@ -49,13 +49,13 @@ pub(super) async fn ask_before_plan(
         } else if may_ask(arguments) {
             ledger = switch_to_file(arguments, chosen, spec).await?;
         } else if let Some(why) = ledger.refusal.as_ref().filter(|_| !spec.dry_run) {
-            return Ok(Some(format!("{why}. To keep it only on this machine, add --ledger FILE")));
+            return Ok(Some(format!("{why}. To keep it only on this machine, add --ledger-file FILE")));
         }
     }
     let file = default_file(chosen);
     if ledger.file.is_none() && Path::new(&file).exists() {
         return Ok(Some(format!(
-            "the file {file:?} lists earlier replays: pass it as --ledger, or remove it if a replay has copied it into {:?}",
+            "the file {file:?} lists earlier replays: pass it as --ledger-file, or remove it if a replay has copied it into {:?}",
             ledger.name
         )));
     }
@@ -76,7 +76,7 @@ async fn switch_to_file(
     if !confirm(&format!("\n{ONLY_THIS_MACHINE}\nKeep the ledger in the file {shown}?"))? {
         return Err(ReplayStartError::NotConfirmed(spec.operation(), BrokerKind::Kafka).into());
     }
-    eprintln!("Add --ledger {shown} to later commands.\n");
+    eprintln!("Add --ledger-file {shown} to later commands.\n");
     let mut access = arguments.broker.clone().or_environment();
     access.kafka.ledger = Some(PathBuf::from(file));
     chosen.broker = access.connect().await?;

@@ -398,7 +398,7 @@ fn planned_replay_waits_for_an_unready_pipeline_but_a_dry_run_completes() {
 #[case(json!({}), 0, "Wait AwaitingApproval: the replay would move 60 messages, and the limit without approval is 50: another user")]
 #[case(json!({}), 0, "Wait AwaitingApproval: `redrive approve r -n shop`, which approves the plan p1")]
 #[case(json!({"select": {"limit": 20}}), 30, "Admit Budget Some(20)")]
-#[case(json!({"select": {"limit": 21}}), 30, "Wait AwaitingApproval: is 20 (50 in 24 hours, less those of earlier replays)")]
+#[case(json!({"select": {"limit": 21}}), 30, "Wait AwaitingApproval: is 20 (50 in 24 hours, minus the messages that earlier replays have moved)")]
 #[case(json!({"select": {"limit": 1}}), i64::MAX, "Wait AwaitingApproval: would move 1 message,")]
 #[case(json!({"select": {"limit": 1}, "to": {"discard": {}}}), 0, "Wait AwaitingApproval: would delete 1 message, which always")]
 #[case(approval("p1"), i64::MAX, "Admit Approval Some(10)")]
@@ -413,8 +413,8 @@ fn replay_needs_budget_or_approval_if_the_pipeline_requires_approval(
 }
 
 #[rstest]
-#[case::budget_is_free(json!({"messagesWithoutApproval": 100}), json!({}), "Wait AwaitingApproval: already asked")]
-#[case::policy_is_removed(json!({}), json!({}), "Wait AwaitingApproval: already asked")]
+#[case::budget_is_free(json!({"messagesWithoutApproval": 100}), json!({}), "Wait AwaitingApproval: already awaiting")]
+#[case::policy_is_removed(json!({}), json!({}), "Wait AwaitingApproval: already awaiting")]
 #[case::approved(json!({"messagesWithoutApproval": 100}), approval("p1"), "Admit Approval")]
 fn request_that_has_awaited_approval_starts_only_with_one(
     #[case] replay_policy: Value,

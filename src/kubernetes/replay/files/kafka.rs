@@ -23,7 +23,8 @@ struct KafkaConnectionFile {
 }
 
 pub(super) fn encode(endpoint: &KafkaEndpoint, options: &KafkaOptions) -> Vec<u8> {
-    let KafkaOptions { consumer_group, ledger_topic, dead_letter_topics, ledger_file: _ } = options.clone();
+    let KafkaOptions { consumer_group, ledger_topic, dead_letter_topics, ledger_file: _, ledger_names: _ } =
+        options.clone();
     let secret = endpoint.to_secret().into_iter().map(|(key, value)| (key, ByteString(value))).collect();
     let external_id = endpoint.external_id().map(str::to_owned);
     let file = KafkaConnectionFile { secret, consumer_group, ledger_topic, dead_letter_topics, external_id };
@@ -36,7 +37,8 @@ pub(super) fn decode(file: &[u8]) -> Result<BrokerEndpoint, Box<dyn Error + Send
         serde_json::from_slice(file)?;
     let data = secret.into_iter().map(|(key, value)| (key, value.0)).collect();
     let endpoint = KafkaEndpoint::from_secret(SecretSource::new(&data))?;
-    let options = KafkaOptions { consumer_group, ledger_topic, dead_letter_topics, ledger_file: None };
+    let options =
+        KafkaOptions { consumer_group, ledger_topic, dead_letter_topics, ..KafkaOptions::default() };
     let endpoint = BrokerEndpoint::Kafka { endpoint: endpoint.into(), options };
     Ok(match external_id {
         Some(id) => endpoint.with_external_id(&id),

@@ -19,7 +19,7 @@ pub fn list_topic_exits(name: &str, topic: &TopicLookup, query: &ExitQuery) -> V
             grant_write,
         ),
         TopicLookup::Found(TopicFacts { may_write: false, .. }) => {
-            builder.refuse(FindingCode::TargetForbidden, "takes no records from this user", grant_write)
+            builder.refuse(FindingCode::TargetForbidden, "is not writable by this user", grant_write)
         }
         TopicLookup::Found(TopicFacts { settings: Some(settings), .. }) => {
             return check_settings(&builder, *settings);
@@ -38,7 +38,7 @@ pub fn originals_problem(topic: &TopicLookup) -> Option<&'static str> {
     let facts = match topic {
         TopicLookup::Found(facts) if facts.may_write => facts,
         TopicLookup::Missing => return Some("does not exist: create it"),
-        _ => return Some("takes no records from this user: grant the ACL Write on it"),
+        _ => return Some("is not writable by this user: grant the ACL Write on it"),
     };
     let Some(settings) = facts.settings else {
         return Some("has unknown settings: grant the ACL DescribeConfigs on it");

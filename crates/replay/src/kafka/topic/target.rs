@@ -194,7 +194,7 @@ impl TopicTarget {
         }
         let name = &self.topic.name;
         let problem = format!(
-            "the group {absent:?} does not read {name:?}, so only others would get its records ({})",
+            "the group {absent:?} does not read {name:?}, so only other groups would get the replayed records ({})",
             self.readers.describe()
         );
         // Without a pipeline, every target counts as the run's work topic.

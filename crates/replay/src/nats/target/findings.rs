@@ -83,7 +83,7 @@ impl ConsumerTarget {
 
     fn check_possible_termination(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
         let message = format!(
-            "the stream {:?} loses a replayed message if the consumer calls term. None is known to be lost so far, and \
+            "the stream {:?} loses a replayed message if the consumer calls term. No message is known to be lost so far, and \
              the replay pauses when it sees a loss",
             self.name.stream()
         );

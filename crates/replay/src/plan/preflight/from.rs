@@ -74,7 +74,7 @@ fn check_deadline(
 ) {
     let Some(longest) = facts.consumer_timeout().filter(|longest| asked.deadline >= *longest) else { return };
     let message = format!(
-        "the broker takes messages of {:?} back from a consumer after {}: the replay returns them after half that time, and reads the queue again",
+        "the consumer timeout of {:?} is {}: the replay requeues the messages that it holds after half that time, and reads the queue again",
         queue.name,
         span(longest)
     );

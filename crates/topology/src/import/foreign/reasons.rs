@@ -155,7 +155,7 @@ impl UnfitReason {
                  queues once they are empty"
             ),
             Self::ErrorQueue(work) => format!(
-                "if consumers publish failed messages to it, add --dead-letter-queue {}={queue}. Repeat the flag for \
+                "if consumers publish failed messages to it, add --dlq {}={queue}. Repeat the flag for \
                  each work queue and each of its dead-letter queues",
                 work.as_deref().unwrap_or("WORK_QUEUE")
             ),

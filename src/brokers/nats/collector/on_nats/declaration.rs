@@ -235,7 +235,7 @@ async fn backlog_is_reported_while_it_outruns_the_recent_messages(
     add_backlog(5).await;
     assert_eq!(read_warnings(&stream).await, "");
     add_backlog(4).await;
-    assert!(read_warnings(&stream).await.contains("about to outrun"));
+    assert!(read_warnings(&stream).await.contains("will soon exceed"));
     add_backlog(2).await;
     assert!(read_warnings(&stream).await.contains("have no copy"));
 

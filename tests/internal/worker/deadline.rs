@@ -1,0 +1,36 @@
+//! Replays without a cluster that take longer than the default deadline.
+
+use std::sync::Arc;
+
+use redrive_topology::finding_code::FindingCode;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::with_dead_letters;
+use crate::internal_tests::harness::{TestDirectReplay, WORK_QUEUE};
+use crate::resources::conditions::ReplayReason;
+
+#[rstest]
+#[case::confirmed(true, Value::Null, ReplayReason::Completed)]
+#[case::script(false, Value::Null, ReplayReason::DeadlineExceeded)]
+#[case::set_by_the_user(true, json!("1h"), ReplayReason::DeadlineExceeded)]
+#[tokio::test(start_paused = true)]
+async fn long_replay_either_completes_or_was_planned_with_a_warning(
+    #[case] is_confirmed: bool,
+    #[case] deadline: Value,
+    #[case] wanted: ReplayReason,
+) {
+    let fixture = with_dead_letters(10).await;
+    let spec = json!({"pace": {"batch": 1, "pauseBetweenBatches": "10m"}, "deadline": deadline});
+    let mut direct = TestDirectReplay::plan(Arc::new(fixture.broker.clone()), "", &spec).await;
+    if is_confirmed {
+        direct.replay.extend_deadlines();
+    }
+    let plan = direct.replay.parts[0].replay.status.clone().unwrap().plan.unwrap();
+    let has_warning = plan.findings.iter().any(|finding| finding.check == FindingCode::DeadlineTooShort);
+
+    let parts = direct.run().await;
+
+    assert_eq!(parts[WORK_QUEUE].summary.result, wanted);
+    assert_eq!(has_warning, wanted == ReplayReason::DeadlineExceeded, "{:?}", plan.findings);
+}

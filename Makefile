@@ -19,7 +19,7 @@ screenshots: demo ## make the pictures of the console in docs/images
 demo-down: ## delete what the demo has created, and stop what it has started
 	@hack/demo down
 
-test: ## run lint, the tests without services, and the main tests on RabbitMQ, Kafka, SQS, NATS and Kubernetes
+test: ## run the tests without services, and the main tests on RabbitMQ, Kafka, SQS, NATS and Kubernetes
 	@hack/test main
 
 test-fast: ## run lint and the tests that need neither cluster nor broker
@@ -59,7 +59,7 @@ image: ## build the image for amd64 and arm64 as an OCI layout, and its SBOM
 	@hack/step "making the image" hack/image
 
 release: ## build all packages of this version in dist/; fails if TAG=v0.1.0 names another version
-	@hack/step "making the packages" hack/release $(if $(TAG),--tag $(TAG))
+	@hack/step "making the packages" hack/release $(if $(TAG),--tag $(TAG)) $(if $(MACOS_BINARY),--macos-binary $(MACOS_BINARY))
 
 e2e: ## test the chart with the built image on the development cluster
 	@hack/e2e

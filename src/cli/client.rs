@@ -175,6 +175,10 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
         Ownership::External => format!(
             "note: the pipeline is External: if {queue:?} exists with other arguments, keep them in the declaration\n"
         ),
+        Ownership::Shared if arguments.file.is_some() && spec.leaves_source_type_to_application() => format!(
+            "note: the code declares a quorum queue: if {queue:?} exists as a classic queue, set source.queue.type in \
+             the file, or name the applied pipeline without -f\n"
+        ),
         Ownership::Shared => String::new(),
     };
     let _ = std::io::stderr().write_all(note.as_bytes());

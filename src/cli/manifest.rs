@@ -132,7 +132,7 @@ impl Manifest {
         vhost: &Observed,
         identity: Identity,
     ) -> Result<Pipeline, Vec<validate::Problem>> {
-        let resolved = self.spec.with_source_type(self.spec.existing_source_type(vhost));
+        let resolved = self.spec.with_source_type(self.spec.existing_source_type(vhost).unwrap_or_default());
         let pipeline = validate::validate(identity.clone(), resolved.to_topology())
             .or_else(|_| validate::validate(identity, self.spec.to_topology()))?;
         self.spec.recovery_settings(&pipeline)?;

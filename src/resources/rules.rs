@@ -4,6 +4,7 @@
 //! so that it also applies when an optional field is added or removed. The controller performs the checks that need the
 //! broker, or expanded templates and backoffs.
 
+use kube::core::Rule;
 use redrive_replay::cause::ID_PATTERN;
 use redrive_replay::edit::PROTECTED_HEADERS;
 use redrive_replay::message::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
@@ -59,6 +60,18 @@ pub(super) fn retry_pipeline() -> Value {
     schema::rules(&PIPELINE_IMMUTABLE.into_iter().chain(PIPELINE).chain(external).collect::<Vec<_>>())
 }
 
+/// A rule of the whole object, because a spec without a type may gain the type that its status reports.
+pub(super) fn immutable_source_type() -> Rule {
+    let rule = concat!(
+        "!has(self.spec.source.queue) || !has(oldSelf.spec.source.queue) || ",
+        unchanged!("spec.source.queue.type", "'quorum'"),
+        " || (!has(oldSelf.spec.source.queue.type) && has(oldSelf.status) && has(oldSelf.status.effective)",
+        " && oldSelf.status.effective.sourceType == 'classic')"
+    );
+    let message = "source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again";
+    Rule::new(rule).message(message).field_path(".spec")
+}
+
 const NOT_EXTERNAL: &str =
     "!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != 'External'";
 
@@ -88,7 +101,7 @@ pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
 
 // The Secret may change: the operator identifies the broker by its id, and writes nothing to another one. `clusterRef`
 // may not: the operator identifies a cluster by its UID, which can't tell a recreated cluster from a different one.
-const PIPELINE_IMMUTABLE: [(&str, &str); 11] = [
+const PIPELINE_IMMUTABLE: [(&str, &str); 10] = [
     (
         "has(self.broker.nats) == has(oldSelf.broker.nats) && (!has(self.broker.nats) || \
          self.broker.nats.stream == oldSelf.broker.nats.stream && \
@@ -127,10 +140,6 @@ const PIPELINE_IMMUTABLE: [(&str, &str); 11] = [
     (
         "self.source.queue.name == oldSelf.source.queue.name",
         "source.queue.name is immutable: create a new RetryPipeline for another queue",
-    ),
-    (
-        unchanged!("source.queue.type", "'quorum'"),
-        "source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again",
     ),
     (
         unchanged!("source.queue.singleActiveConsumer", "false"),

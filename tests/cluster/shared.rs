@@ -95,6 +95,25 @@ async fn existing_classic_queue_needs_no_type_and_keeps_it_after_a_deletion() {
     world.broker.delete(&["queues", &world.vhost, QUEUE]).await;
     world.until_messages(&[(QUEUE, 0)]).await;
     assert_eq!(world.broker.get(&["queues", &world.vhost, QUEUE]).await["type"], "classic");
+    world.edit("orders", json!({"source": {"queue": {"type": "classic"}}})).await;
+    world.ready("orders").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn pipeline_without_a_type_follows_a_classic_queue_that_becomes_a_quorum_queue() {
+    let mut world = World::new("shared-to-quorum").await;
+    world.broker.put(&["queues", &world.vhost, QUEUE], json!({"durable": true})).await;
+    world.start();
+    world.create_ready("orders", shared(json!({"source": {"ownership": "External"}}))).await;
+
+    world.broker.delete(&["queues", &world.vhost, QUEUE]).await;
+    declare(&world).await;
+
+    let is_quorum = |pipeline: &_| json!(pipeline)["status"]["effective"]["sourceType"] == "quorum";
+    world.until("orders", "follows the type", is_quorum).await;
+    world.ready("orders").await;
+    assert_retries(&world).await;
     world.leave().await;
 }
 
@@ -104,7 +123,8 @@ async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messa
     world.broker.put(&["queues", &world.vhost, QUEUE], json!({"durable": true})).await;
     world.start();
     world.broker.fill(&world.vhost, QUEUE, 3).await;
-    let spec = json!({"source": {"queue": {"type": "quorum"}}, "deletionPolicy": "Retain"});
+    let source = json!({"ownership": "Shared", "queue": {"type": "quorum"}});
+    let spec = json!({"source": source, "deletionPolicy": "Retain"});
     world.create(world.manifest("orders", shared(spec))).await;
     let refused = world.until_reason("orders", "ArgumentMismatch").await;
     let text = message(&refused, "Ready");

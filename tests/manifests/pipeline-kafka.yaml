@@ -200,3 +200,10 @@ manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
 refused:
   - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
   - "spec: replayPolicy.originalsRetention does not apply to Kafka: leave it out"
+---
+case: on Kafka, recent errors
+base: kafka
+manifest: {spec: {recentErrors: true}}
+refused:
+  - "spec: recentErrors does not apply to Kafka: leave it out"
+  - "spec: recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes"

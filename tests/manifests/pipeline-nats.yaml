@@ -185,3 +185,9 @@ manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
 refused:
   - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
   - "spec: replayPolicy.originalsRetention does not apply to NATS: leave it out"
+---
+case: on NATS, recent errors
+base: nats
+manifest: {spec: {recentErrors: true}}
+refused:
+  - "spec: recentErrors does not apply to NATS: leave it out"

@@ -29,7 +29,7 @@ pub(crate) struct PreparedPipeline {
 impl PreparedPipeline {
     /// Checks the specification, and reads what the status records.
     pub(crate) fn new(object: Arc<RetryPipeline>, cluster: &str) -> Result<Self, Vec<Problem>> {
-        let source_type = object.applied_source_type().unwrap_or_default();
+        let source_type = object.recorded_source_type();
         Self::with_source_type(object, cluster, source_type)
     }
 
@@ -37,9 +37,12 @@ impl PreparedPipeline {
     pub(super) fn for_existing_source(&self, observed: &Observed) -> Option<Self> {
         let spec = &self.object.spec;
         let source_type =
-            spec.with_source_type(spec.existing_source_type(observed)).source.queue.queue_type();
-        if self.object.applied_source_type().is_some() || self.pipeline.spec.source.kind == source_type.into()
-        {
+            spec.with_source_type(spec.existing_source_type(observed)?).source.queue.queue_type();
+        let is_applied =
+            self.object.status.as_ref().is_some_and(|status| status.applied_generation.is_some());
+        // A quorum queue that has become classic is drift, because it no longer dead-letters at least once.
+        let is_drift = is_applied && source_type == ChosenQueueType::Classic;
+        if is_drift || self.pipeline.spec.source.kind == source_type.into() {
             return None;
         }
         Self::with_source_type(self.object.clone(), &self.pipeline.identity.cluster, source_type).ok()
@@ -99,5 +102,34 @@ pub(super) fn identity(object: &RetryPipeline, cluster: &str) -> Identity {
         name: object.name_any(),
         uid: uid(object),
         previous_owners: takeover::requested_owner(object).into_iter().collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use redrive_topology::model::QueueType;
+    use serde_json::json;
+
+    use super::*;
+    use crate::controller::retry_pipeline::update_status::effective;
+
+    #[test]
+    fn classic_work_queue_is_declared_as_classic_on_a_replaced_broker() {
+        let source = json!({"ownership": "Shared", "queue": {"name": "orders"}});
+        let mut object: RetryPipeline = serde_json::from_value(json!({
+            "metadata": {"name": "orders", "namespace": "shop", "uid": "1"},
+            "spec": {"broker": {"secretRef": {"name": "rabbit"}}, "source": source},
+        }))
+        .unwrap();
+        let found =
+            PreparedPipeline::with_source_type(Arc::new(object.clone()), "test", ChosenQueueType::Classic);
+        let recorded = effective(&object, &found.unwrap().pipeline, false);
+        // The replacement clears the applied generation, and leaves the effective settings.
+        object.status.get_or_insert_default().effective = Some(recorded);
+
+        let prepared = PreparedPipeline::new(Arc::new(object), "test").unwrap();
+
+        assert_eq!(prepared.pipeline.spec.source.kind, QueueType::Classic);
+        assert!(prepared.for_existing_source(&Observed::default()).is_none());
     }
 }

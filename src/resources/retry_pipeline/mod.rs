@@ -67,6 +67,7 @@ use super::{is_false, rules, schema};
     derive = "PartialEq",
     doc = "A complete, guarded retry topology on RabbitMQ for one work queue, the existing dead-letter queue of one work queue on Kafka or Amazon SQS, or a dead-letter queue for one consumer on NATS JetStream.",
     validation = rules::OBJECT_NAME,
+    validation = rules::immutable_source_type(),
     printcolumn(name = "Ready", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].status"#, description = "Whether the topology is complete and matches the spec"),
     printcolumn(name = "Reason", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].reason"#, description = "The reason of the condition Ready"),
     printcolumn(name = "Mode", type_ = "string", json_path = ".status.effective.mode", priority = 1, description = "How failed messages are retried"),

@@ -1,7 +1,7 @@
 //! The type of a work queue that its application declares, if the spec names none.
 //!
-//! The type follows the existing queue until the spec is applied for the first time. From then on the status keeps it, so
-//! that a deleted queue is declared again with the same type, and a queue of another type is drift.
+//! A classic queue is accepted only when the spec is first applied to a broker, and a quorum queue at any time. The status
+//! keeps the type, so that a deleted queue is declared again as it was.
 
 use std::borrow::Cow;
 
@@ -11,22 +11,23 @@ use redrive_topology::observed::Observed;
 use super::{ChosenQueueType, Ownership, RetryPipeline, RetryPipelineSpec};
 
 impl RetryPipelineSpec {
-    /// The type of the work queue on the broker. A missing queue has the default type.
-    pub(crate) fn existing_source_type(&self, observed: &Observed) -> ChosenQueueType {
-        match observed.queues.get(&self.source.queue.name).map(|queue| queue.kind) {
-            Some(QueueType::Classic) => ChosenQueueType::Classic,
-            _ => ChosenQueueType::default(),
-        }
+    /// The type of the work queue on the broker, if it exists.
+    pub(crate) fn existing_source_type(&self, observed: &Observed) -> Option<ChosenQueueType> {
+        observed.queues.get(&self.source.queue.name).map(|queue| match queue.kind {
+            QueueType::Classic => ChosenQueueType::Classic,
+            _ => ChosenQueueType::Quorum,
+        })
+    }
+
+    pub(crate) fn leaves_source_type_to_application(&self) -> bool {
+        let queue = &self.source.queue;
+        queue.type_.is_none() && queue.group_size.is_none() && self.source.ownership() != Ownership::Managed
     }
 
     /// The spec with this type, if it leaves the type to the application.
     pub(crate) fn with_source_type(&self, existing: ChosenQueueType) -> Cow<'_, Self> {
-        let queue = &self.source.queue;
-        let is_open = queue.type_.is_none()
-            && queue.group_size.is_none()
-            && self.source.ownership() != Ownership::Managed;
         let mut spec = Cow::Borrowed(self);
-        if is_open && existing != queue.queue_type() {
+        if self.leaves_source_type_to_application() && existing != self.source.queue.queue_type() {
             spec.to_mut().source.queue.type_ = Some(existing);
         }
         spec
@@ -34,15 +35,15 @@ impl RetryPipelineSpec {
 }
 
 impl RetryPipeline {
-    /// `None` until a spec has been applied.
-    pub(crate) fn applied_source_type(&self) -> Option<ChosenQueueType> {
-        let status = self.status.as_ref().filter(|status| status.applied_generation.is_some())?;
-        Some(status.effective.as_ref()?.source_type)
+    /// The type that the operator has found last. It outlasts the queue, and even its broker.
+    pub(crate) fn recorded_source_type(&self) -> ChosenQueueType {
+        let effective = self.status.as_ref().and_then(|status| status.effective.as_ref());
+        effective.map(|effective| effective.source_type).unwrap_or_default()
     }
 
     /// The spec with the type of the work queue that the operator has found.
     pub(crate) fn resolved_spec(&self) -> Cow<'_, RetryPipelineSpec> {
-        self.spec.with_source_type(self.applied_source_type().unwrap_or_default())
+        self.spec.with_source_type(self.recorded_source_type())
     }
 }
 

@@ -1364,8 +1364,6 @@ spec:
               rule: '(has(self.vhost) ? self.vhost : ''/'') == (has(oldSelf.vhost) ? oldSelf.vhost : ''/'')'
             - message: 'source.queue.name is immutable: create a new RetryPipeline for another queue'
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || (self.source.queue.name == oldSelf.source.queue.name))'
-            - message: 'source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again'
-              rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.type) ? self.source.queue.type : ''quorum'') == (has(oldSelf.source.queue.type) ? oldSelf.source.queue.type : ''quorum'')))'
             - message: 'source.queue.singleActiveConsumer is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)))'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
@@ -2736,6 +2734,9 @@ spec:
         x-kubernetes-validations:
         - message: 'metadata.name is longer than 63 characters: shorten it'
           rule: self.metadata.name.size() <= 63
+        - fieldPath: .spec
+          message: 'source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again'
+          rule: '!has(self.spec.source.queue) || !has(oldSelf.spec.source.queue) || (has(self.spec.source.queue.type) ? self.spec.source.queue.type : ''quorum'') == (has(oldSelf.spec.source.queue.type) ? oldSelf.spec.source.queue.type : ''quorum'') || (!has(oldSelf.spec.source.queue.type) && has(oldSelf.status) && has(oldSelf.status.effective) && oldSelf.status.effective.sourceType == ''classic'')'
     served: true
     storage: true
     subresources:

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::process::{Child, Command, Stdio};
 
+use redrive_testkit::command::keep_files_in;
 use redrive_testkit::kafka::{Resource, TestRecord, Transaction};
 use redrive_testkit::patience::eventually;
 use rstest::rstest;
 
 use crate::orders::{Orders, UNATTENDED};
+use crate::printed::Printed;
 
 const RECORDS: usize = 200;
 const WINDOW: usize = 5;
@@ -132,6 +134,11 @@ async fn named_ledger_is_used_by_later_commands_without_the_flag() {
 
     assert_eq!(orders.replayed().await, ["0", "1"]);
     assert!(!orders.kafka.topics().await.contains(&orders.ledger));
+
+    let other_machine = tempfile::tempdir().unwrap();
+    let mut colleague = orders.command("replay");
+    Printed::of(keep_files_in(&mut colleague, &other_machine).args(UNATTENDED).arg("--limit=5")).succeeds();
+    assert_eq!(orders.count(&[]), RECORDS as u64 - 5, "the default ledger comes first once it is in use");
 }
 
 #[tokio::test]

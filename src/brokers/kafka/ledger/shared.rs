@@ -3,7 +3,7 @@
 //! Entries name their dead-letter topics by id, so several topics can share a ledger. If the ledger loses its last
 //! entries, their records count as dead letters again, except in a process that has already read those entries.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::LEDGER_SUFFIX;
@@ -48,7 +48,7 @@ fn default_name(topic: &str) -> String {
 }
 
 impl SharedLedger {
-    /// Unless `options` name the ledger, it is the one that this machine remembers, or the default one.
+    /// Unless `options` name the ledger, it is the default one, or the one that this machine remembers.
     pub(super) fn of_topic(client: KafkaClient, topic: &str, options: &KafkaOptions) -> Self {
         let name = options.ledger_topic.clone().unwrap_or_else(|| default_name(topic));
         let names = LedgerNames { directory: options.ledger_names.clone() };
@@ -83,38 +83,48 @@ impl SharedLedger {
 
     /// Checks the topic, and reads its new records. Safe to cancel.
     pub(super) async fn refresh(&mut self, about: &TopicIdentity) -> Result<(), BrokerError> {
-        let usual = self.names.recall(about).unwrap_or_else(|| default_name(&about.topic));
-        if !self.is_named && self.name != usual {
-            self.name.clone_from(&usual);
-            self.forget_entries(about.clone());
+        // The name must not change while a replay holds the ledger's lock.
+        if !self.is_named && self.contents.about != *about {
+            self.name = self.find_usual_name(about).await?;
         }
-        let mut access = self.read(about).await?;
+        let access = self.read(about).await?;
         let is_known = !matches!(access, LedgerAccess::Hidden | LedgerAccess::Unsafe(_));
-        if is_known && self.contents.started.is_none() {
-            for other in BTreeSet::from([usual, default_name(&about.topic)]) {
-                access = self.check_other_ledger(other, about).await?.map_or(access, LedgerAccess::Unsafe);
-            }
-        }
-        self.access = access;
+        self.access = match is_known && self.contents.started.is_none() {
+            true => self.check_other_ledgers(about).await?.map_or(access, LedgerAccess::Unsafe),
+            false => access,
+        };
         Ok(())
     }
 
+    /// A default ledger that is in use comes before a remembered one, because all other users read it.
+    async fn find_usual_name(&self, about: &TopicIdentity) -> Result<String, BrokerError> {
+        let default = default_name(&about.topic);
+        Ok(match self.names.recall(about) {
+            Some(remembered) if !self.is_started(&default, about).await? => remembered,
+            _ => default,
+        })
+    }
+
     /// Why this ledger must not be started: with two ledgers, each would repeat the replays of the other.
-    async fn check_other_ledger(
-        &self,
-        name: String,
-        about: &TopicIdentity,
-    ) -> Result<Option<String>, BrokerError> {
-        if name == self.name || name.len() > MAX_TOPIC_LENGTH {
-            return Ok(None);
+    async fn check_other_ledgers(&self, about: &TopicIdentity) -> Result<Option<String>, BrokerError> {
+        let known = [default_name(&about.topic)].into_iter().chain(self.names.recall(about));
+        for name in known.filter(|name| *name != self.name) {
+            if self.is_started(&name, about).await? {
+                return Ok(Some(format!(
+                    "lists no replay of this topic, whose ledger is {name:?}: correct the name, or leave it out"
+                )));
+            }
         }
-        let mut other = Self::new(self.client.clone(), name.clone());
+        Ok(None)
+    }
+
+    async fn is_started(&self, name: &str, about: &TopicIdentity) -> Result<bool, BrokerError> {
+        if name.len() > MAX_TOPIC_LENGTH {
+            return Ok(false);
+        }
+        let mut other = Self::new(self.client.clone(), name.to_owned());
         let is_fit = matches!(other.read(about).await?, LedgerAccess::Writable | LedgerAccess::ReadOnly);
-        Ok((is_fit && other.contents.started.is_some()).then(|| {
-            format!(
-                "lists no replay of this topic, whose ledger is {name:?}: correct the name, or leave it out"
-            )
-        }))
+        Ok(is_fit && other.contents.started.is_some())
     }
 
     async fn read(&mut self, about: &TopicIdentity) -> Result<LedgerAccess, BrokerError> {

@@ -78,6 +78,11 @@ impl QueueRestore {
         Ok(checked)
     }
 
+    /// The number of messages to restore.
+    pub(crate) fn total(&self) -> u64 {
+        self.progress.total
+    }
+
     /// Publishes while holding the queue's lock. Messages that a reader holds don't count towards a length limit, so
     /// the broker would drop the oldest when the reader requeues them into a queue that the restore has filled.
     pub(crate) async fn publish(&mut self, context: &RestoreContext<'_>) -> Result<(), RestoreError> {

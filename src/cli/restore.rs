@@ -129,13 +129,12 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
     print_warnings(&checked, undeleted_lines.as_ref(), chosen.capabilities().words);
 
     stop_on_signals(chosen.stop.clone())?;
-    let total = checked.totals.messages;
-    let confirmed = duplicates::confirm(&mut restore, &chosen, total).await;
+    let confirmed = duplicates::confirm(&mut restore, &chosen).await;
     if !matches!(confirmed, Ok(true)) {
         restore.close().await;
-        return Err(confirmed.map_or_else(CommandError::from, |_| RestoreCommandError::NotConfirmed.into()));
+        return Err(confirmed.err().unwrap_or(RestoreCommandError::NotConfirmed.into()));
     }
-    let result = publish(&mut restore, &chosen, &arguments.accept_loss, total).await;
+    let result = publish(&mut restore, &chosen, &arguments.accept_loss).await;
     let progress = restore.close().await;
     match result {
         Ok(()) => Ok(print(&format!(
@@ -190,9 +189,8 @@ async fn publish(
     restore: &mut QueueRestore,
     chosen: &ChosenQueue,
     accepted: &[ExitArgument],
-    total: u64,
 ) -> Result<(), RestoreError> {
-    let bar = ProgressBar::new(total);
+    let bar = ProgressBar::new(restore.total());
     let report = |event| match event {
         RestoreEvent::Warning(text) => eprintln!("warning: {}", clean(&text)),
         RestoreEvent::Restored(count) => bar.set_position(count),

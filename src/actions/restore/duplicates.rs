@@ -13,20 +13,23 @@ use crate::brokers::interface::MessageVisitor;
 /// Bounds the time and the memory of the comparison.
 const SCAN_LIMIT: u64 = 100_000;
 
-/// The number of messages with each fingerprint.
 #[derive(Default)]
-struct QueuedMessages(HashMap<Fingerprint, u32>);
+pub(crate) struct QueuedMessages {
+    counts: HashMap<Fingerprint, u32>,
+    /// False if the queue is too long, or another client holds some of its messages.
+    pub(crate) is_complete: bool,
+}
 
 impl MessageVisitor for QueuedMessages {
     fn visit(&mut self, message: Message) {
-        *self.0.entry(Fingerprint::of(&message)).or_default() += 1;
+        *self.counts.entry(Fingerprint::of(&message)).or_default() += 1;
     }
 }
 
 impl QueuedMessages {
     /// Each queued message matches only one line, because an export can have identical messages.
     fn take(&mut self, fingerprint: Fingerprint) -> bool {
-        self.0.get_mut(&fingerprint).filter(|count| **count > 0).map(|count| *count -= 1).is_some()
+        self.counts.get_mut(&fingerprint).filter(|count| **count > 0).map(|count| *count -= 1).is_some()
     }
 }
 
@@ -40,21 +43,27 @@ impl DuplicateLines {
 }
 
 impl QueueRestore {
-    /// Reads the queue, and leaves its messages in it. Call it after [`Self::check`].
-    pub(crate) async fn find_duplicates(
-        &mut self,
-        stop: &CancellationToken,
-    ) -> Result<DuplicateLines, RestoreError> {
+    /// Reads the queue, and leaves its messages in it.
+    pub(crate) async fn read_queue(&self, stop: &CancellationToken) -> Result<QueuedMessages, RestoreError> {
         let queue = self.messages.queue.open(&*self.broker, CONNECTION_NAME, stop).await?;
         let scan = queue.scan(SCAN_LIMIT, stop, QueuedMessages::default()).await;
         queue.close().await;
-        let mut queued = scan?.visitor;
+        let scan = scan?;
+        Ok(QueuedMessages { is_complete: scan.coverage.is_complete(), ..scan.visitor })
+    }
+
+    /// Call it after [`Self::check`]. After an error, the restore can't continue.
+    pub(crate) fn find_duplicates(
+        &mut self,
+        mut queued: QueuedMessages,
+    ) -> Result<DuplicateLines, RestoreError> {
         self.messages.find_queued(&*self.writer, |fingerprint| queued.take(fingerprint)).map(DuplicateLines)
     }
 
     pub(crate) fn skip(&mut self, duplicates: DuplicateLines) {
         for (line, size) in duplicates.0 {
             self.messages.skipped_lines.insert(line);
+            self.progress.skip(line);
             self.remaining.subtract(size);
         }
     }

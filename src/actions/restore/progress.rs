@@ -34,6 +34,12 @@ impl RestoreProgress {
         }
     }
 
+    /// Leaves out a line that was counted.
+    pub(super) fn skip(&mut self, line: u64) {
+        self.skipped_lines.insert(line);
+        self.total -= 1;
+    }
+
     /// Records a batch. No batch may follow one with an unconfirmed message.
     pub(super) fn record(&mut self, lines: &[u64], outcomes: &[WriteOutcome]) {
         let mut has_gap = false;
@@ -105,6 +111,17 @@ mod tests {
     use super::WriteOutcome::{Absent, Confirmed, InDoubt};
     use super::*;
     use crate::brokers::interface::Capabilities;
+
+    #[test]
+    fn continued_restore_skips_the_duplicates_too() {
+        let mut progress = RestoreProgress::new(5, 1, BTreeSet::new());
+        progress.skip(4);
+        progress.record(&[1, 2], &[Confirmed, Absent]);
+        assert_eq!(
+            progress.describe_stop(Capabilities::RABBITMQ.words),
+            "1 of 4 messages restored. To continue, use --from-line 2 --skip-lines 4"
+        );
+    }
 
     /// The user has skipped the lines 2 and 9.
     #[rstest]

@@ -4,31 +4,34 @@ use std::io::{IsTerminal as _, stdin, stdout};
 
 use redrive_replay::message::broker::BrokerKind;
 
+use super::command_error::RestoreCommandError;
 use crate::actions::restore::{QueueRestore, RestoreError};
-use crate::cli::confirm::{ConfirmError, ask};
+use crate::cli::CommandError;
+use crate::cli::confirm::ask;
 use crate::cli::escape::clean;
 use crate::cli::queue_access::ChosenQueue;
 
 /// Whether the user wants to go on. A script is not asked, and its restore reads nothing.
-pub(super) async fn confirm(
-    restore: &mut QueueRestore,
-    chosen: &ChosenQueue,
-    total: u64,
-) -> Result<bool, ConfirmError> {
+pub(super) async fn confirm(restore: &mut QueueRestore, chosen: &ChosenQueue) -> Result<bool, CommandError> {
     // Kafka's ledger prevents duplicates, a read of SQS is billed, and NATS gives a copy another fingerprint.
     if chosen.capabilities().kind != BrokerKind::RabbitMq || !stdin().is_terminal() || !stdout().is_terminal()
     {
         return Ok(true);
     }
-    let duplicates = match restore.find_duplicates(&chosen.stop).await {
-        Ok(duplicates) => duplicates,
+    let queued = match restore.read_queue(&chosen.stop).await {
+        Ok(queued) => queued,
         Err(RestoreError::Interrupted) => return Ok(false),
         Err(error) => {
             eprintln!("warning: the queue was not checked for these messages: {}", clean(&error.to_string()));
             return Ok(true);
         }
     };
-    let count = duplicates.count();
+    if !queued.is_complete {
+        eprintln!("warning: only a part of the queue could be checked for these messages");
+    }
+    let duplicates =
+        restore.find_duplicates(queued).map_err(|error| RestoreCommandError::CheckFile(Box::new(error)))?;
+    let (count, total) = (duplicates.count(), restore.total());
     if count == 0 {
         return Ok(true);
     }
@@ -40,5 +43,5 @@ pub(super) async fn confirm(
         restore.skip(duplicates);
         return Ok(true);
     }
-    ask(format!("Restore all {total}, and have {count} of them twice?")).await
+    Ok(ask(format!("Restore all {total}, including the {count} duplicates?")).await?)
 }

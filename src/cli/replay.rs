@@ -95,7 +95,7 @@ pub(super) struct ReplayArguments {
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t, hide_possible_values = true)]
     output: OutputFormat,
 
-    /// Show the plan and the progress without asking, until the replay has ended. It also waits for an approval.
+    /// Start without confirmation, and show the progress until the end. It also waits for an approval.
     #[arg(long, conflicts_with = "wait")]
     watch: bool,
 

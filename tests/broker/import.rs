@@ -308,7 +308,7 @@ async fn report_stays_short_for_a_thousand_unrelated_queues(
             "{}",
             ended.err
         );
-        assert!(ended.err.contains("part of dead-lettering: 600 queues:"), "{}", ended.err);
+        assert!(ended.err.contains("Could not import 600 queues:"), "{}", ended.err);
         assert!(
             ended.err.contains("  … and 550 more: name those that matter with --queue\n"),
             "{}",

@@ -31,7 +31,7 @@ const RESULTS: &[(&str, i32, &str)] = &[
     ("describe dlqreplay", 0, "Audited"),
     ("--for generic", 0, "make it passive"),
     ("redrive check", 0, "Not checked"),
-    ("--quarantine", 0, "poison: 1 message"),
+    ("--from quarantine", 0, "poison: 1 message"),
     ("inspect --broker", 0, DLQ),
     ("redrive inspect", 0, "Causes"),
     ("--dry-run", 0, "no message was moved"),

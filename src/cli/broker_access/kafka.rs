@@ -39,8 +39,8 @@ pub(in crate::cli) struct KafkaArguments {
     #[arg(long, value_name = "TOPIC", help_heading = HEADING, value_parser = topic_name)]
     ledger_topic: Option<String>,
 
-    /// Keep that list in this file too. If you may not create or write the topic, only the file has it, and other users
-    /// can repeat your replay.
+    /// Also list the replayed and discarded records in this file. If you may not create or write the ledger topic, only
+    /// the file has them, and other users can repeat your replay.
     #[arg(long = "ledger-file", visible_alias = "ledger", value_name = "FILE", help_heading = HEADING)]
     pub(in crate::cli) ledger: Option<PathBuf>,
     #[arg(skip)]
@@ -64,7 +64,8 @@ impl KafkaArguments {
     pub(in crate::cli) fn warn_of_new_ledger(&self, ledger: &LedgerState) {
         if self.ledger_topic.is_some() && !ledger.has_history && ledger.read_warning().is_none() {
             eprintln!(
-                "warning: --ledger-topic: {:?} lists no earlier replay of this topic. If there was one, check the name",
+                "warning: --ledger-topic: {:?} lists no earlier replay of this topic. If there was one, check the name. \
+                 Other users must pass the same --ledger-topic, or they will replay these records again",
                 ledger.name
             );
         }

@@ -109,10 +109,7 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
     let warnings: BTreeSet<_> = written.iter().flat_map(|manifest| &manifest.warnings).collect();
     warnings.iter().take(LISTED).for_each(|text| out.push_str(&format!("warning: {}\n", clean(text))));
     if !found.unfit.is_empty() {
-        out.push_str(&format!(
-            "Not described, though part of dead-lettering: {}:\n",
-            counted(commas(found.unfit.len()), "queue")
-        ));
+        out.push_str(&format!("Could not import {}:\n", counted(commas(found.unfit.len()), "queue")));
         found.unfit.iter().take(LISTED).for_each(|unfit| out.push_str(&entry(unfit)));
         if found.unfit.len() > LISTED {
             out.push_str(&format!(

@@ -124,9 +124,7 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
         true => capabilities.kind.sentences().with_consumers,
         false => capabilities.kind.sentences().without_consumers,
     };
-    let unroutable = capabilities
-        .has_exchanges
-        .then(|| format!(", and stops after {max_unroutable} that RabbitMQ can't route"));
+    let unroutable = capabilities.has_exchanges.then(|| describe_unroutable_limit(*max_unroutable));
     // With leased reads, only the first test shows whether there is a consumer.
     let has_effect = !is_leased || !wait_for_returns.is_zero();
     let mut target =
@@ -150,7 +148,11 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
     let end = match wait_for_returns.is_zero() {
         true if is_leased => "sends no test first, and does not check for failures at its end".to_owned(),
         true => "does not check for failures at its end".to_owned(),
-        false => format!("after the last message, waits at least {} for failures", span(*wait_for_returns)),
+        false => format!(
+            "after the last {}, waits at least {} for failures",
+            capabilities.words.message,
+            span(*wait_for_returns)
+        ),
     };
     match spec.operation() {
         ReplayOperation::Replay if spec.is_adaptive() => {
@@ -164,6 +166,13 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
         ReplayOperation::Replay => breaker.into_iter().chain(target).chain([end]).collect(),
         ReplayOperation::SetAside => target,
         ReplayOperation::Discard => Vec::new(),
+    }
+}
+
+fn describe_unroutable_limit(limit: u32) -> String {
+    match limit {
+        1 => ", and stops at the first unroutable message".to_owned(),
+        count => format!(", and stops after {count} unroutable messages"),
     }
 }
 

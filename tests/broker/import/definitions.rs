@@ -23,6 +23,9 @@ async fn broker_and_vhost_exports_give_the_same_manifests_as_a_live_import(
         let live = import(&v, &["--external"]);
         assert_eq!(live.err.matches("20 deliveries").count(), 1, "{}", live.err);
         assert!(live.out.contains("name: grosse\n") && !live.out.contains("managed retries"), "{}", live.out);
+        // A file does not show whether reads are safe.
+        assert_eq!(live.out.matches("survey: true").count(), 1, "{}", live.out);
+        let without_survey = live.out.replace("    survey: true\n", "");
         for path in ["/definitions".to_owned(), format!("/definitions/{}", v.name)] {
             // The export of a whole broker can fail while another test deletes its vhost.
             let mut export = (0, String::new());
@@ -33,7 +36,7 @@ async fn broker_and_vhost_exports_give_the_same_manifests_as_a_live_import(
             .await;
             let arguments = ["import", "-f", "-", "--external", "--vhost", &v.name, "-n", "shop"];
             let file = redrive(&arguments, &format!("\u{feff}{}\r\n", export.1));
-            assert_eq!((file.code, &file.out, &file.err), (0, &live.out, &live.err), "{path}");
+            assert_eq!((file.code, &file.out, &file.err), (0, &without_survey, &live.err), "{path}");
         }
     })
     .await;

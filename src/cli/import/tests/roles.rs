@@ -115,7 +115,7 @@ fn delay_queues_of_a_library_are_reported_as_one_entry() {
             )),
             "{err}"
         );
-        assert!(err.contains("part of dead-lettering: 1 queue:\n"), "{err}");
+        assert!(err.contains("Could not import 1 queue:\n"), "{err}");
         assert!(err.contains("1 queue without a part in dead-lettering"), "{err}");
     }
 }

@@ -96,7 +96,7 @@ impl Notes<'_> {
                 NoteTopic::AtMostOnce,
                 format!(
                     "Classic queues dead-letter at most once and have one copy: a restart at the wrong moment or a \
-                     missing exchange loses messages, and the condition AtLeastOnce will be False. They are {classic}."
+                     missing exchange loses messages, and the condition AtLeastOnce will be False. Classic queues of this pipeline: {classic}."
                 ),
             );
         }

@@ -146,7 +146,7 @@ fn check_queue(queue: &QueueFacts, guard: &RunGuard, names: SettingNames, found:
     }
     if queue.consumers == Some(0) && guard.require_consumers {
         let message = format!(
-            "{name:?} has no consumer: the replay waits for one, so start one, or use {} where consumers poll",
+            "{name:?} has no consumer: the replay waits until you start one. If your consumers poll, use {}",
             names.without_consumers()
         );
         found.warning(FindingCode::TargetNoConsumers, message);

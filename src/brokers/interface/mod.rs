@@ -53,7 +53,9 @@ pub(in crate::brokers) use self::error::NO_STATUS;
 pub(in crate::brokers) use self::error::TOKEN_USER;
 pub use self::error::{BrokerError, ErrorSource};
 pub(crate) use self::leased_queues::LeasedQueues;
-pub(crate) use self::ledger::{LedgerState, LoggedMessage, RecordedReopening, ReopenOutcome};
+#[cfg(feature = "kafka")]
+pub(crate) use self::ledger::RecordedReopening;
+pub(crate) use self::ledger::{LedgerState, LoggedMessage, ReopenOutcome};
 pub(crate) use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
 pub use self::queue::LockPolicy;
 pub(crate) use self::queue::{

@@ -133,8 +133,8 @@ struct ImportRequest {
     namespace: String,
     broker: Broker,
     cluster_id: String,
-    /// Whether the vhost is read from the broker instead of a file.
-    is_live: bool,
+    /// False for a definitions file, and for a broker that keeps no statistics.
+    knows_consumers: bool,
 }
 
 impl ImportRequest {
@@ -182,7 +182,7 @@ impl ImportSettings {
                 .collect(),
             dead_letter_queues: arguments.dead_letter_queues,
             prefers_external: arguments.external,
-            is_live: arguments.file.is_none(),
+            knows_consumers: false,
             namespace: arguments.cluster.default_namespace()?.name,
             broker: reference,
             cluster_id: arguments
@@ -241,7 +241,7 @@ fn load(
     }
     let vhost = arguments.vhost.clone().or_else(|| access.vhost());
     let vhost = vhost.ok_or(ImportError::MissingVhost)?;
-    let settings = ImportSettings::new(arguments, vhost)?;
+    let mut settings = ImportSettings::new(arguments, vhost)?;
     let read = async {
         let broker = access.connect_to_rabbitmq().await?;
         let management = broker.management()?;
@@ -253,8 +253,9 @@ fn load(
             }
         }
     };
-    let (facts, observed, clients) = super::block_on(read)?;
-    Ok((settings, facts, observed, clients))
+    let live = super::block_on(read)?;
+    settings.wanted.knows_consumers = live.knows_consumers;
+    Ok((settings, live.facts, live.observed, live.clients))
 }
 
 pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
@@ -315,10 +316,9 @@ fn describe(
             .flatten()
             .collect();
         described.remarks.extend(warnings.iter().map(|text| format!("Warning: {text}")));
-        // A definitions file shows neither consumers nor the broker's version.
-        let is_unconsumed = clients.consumers.get(&described.pipeline.dlq).is_none_or(|count| *count == 0);
-        let has_survey =
-            wanted.is_live && is_unchanged && is_unconsumed && vhost.allows_survey(&described.pipeline.dlq);
+        let is_unconsumed = wanted.knows_consumers
+            && clients.consumers.get(&described.pipeline.dlq).is_none_or(|count| *count == 0);
+        let has_survey = is_unchanged && is_unconsumed && vhost.allows_survey(&described.pipeline.dlq);
         match ImportedManifest::new(&described, &text::comments(&described), wanted, has_survey) {
             Ok(manifest) => written.push(ImportedManifest { warnings, ..manifest }),
             Err(error) => found.unfit.push(UnfitQueue {

@@ -53,7 +53,8 @@ mod tests {
     #[test]
     fn scrape_omits_the_process_metrics_only_without_proc() {
         let has_memory = |metrics| {
-            let (mut registry, mut text) = (Registry::default(), String::new());
+            let mut registry = Registry::default();
+            let mut text = String::new();
             registry.register_collector(Box::new(metrics));
             encode(&mut text, &registry).unwrap();
             text.contains("process_resident_memory_bytes")

@@ -34,8 +34,8 @@ pub(in crate::cli) struct KafkaArguments {
     #[arg(long, value_name = "GROUP", help_heading = HEADING, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub(in crate::cli) consumer_group: Option<String>,
 
-    /// The topic that lists the replayed and discarded records. Default: the one of your last replay from this
-    /// dead-letter topic, or the dead-letter topic's name with .redrive.
+    /// The topic that lists the replayed and discarded records. Default: the dead-letter topic's name with .redrive.
+    /// While that topic is unused, the default is the ledger of your last replay from this dead-letter topic.
     #[arg(long, value_name = "TOPIC", help_heading = HEADING, value_parser = topic_name)]
     ledger_topic: Option<String>,
 

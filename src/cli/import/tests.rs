@@ -137,7 +137,7 @@ impl TestVhost {
 
 fn all() -> ImportRequest {
     ImportRequest {
-        is_live: true,
+        knows_consumers: true,
         vhost: "/shop".to_owned(),
         queues: Vec::new(),
         work_queues: BTreeSet::new(),
@@ -187,7 +187,10 @@ fn survey_is_written_only_where_reads_are_known_to_be_safe() {
     assert!(has_survey(with_dlq(QueueType::Classic), external()));
     assert!(!has_survey(with_dlq(QueueType::Quorum), external()), "each read counts as a delivery");
     assert!(!has_survey(consumed, external()));
-    assert!(!has_survey(with_dlq(QueueType::Classic), ImportRequest { is_live: false, ..external() }));
+    assert!(!has_survey(
+        with_dlq(QueueType::Classic),
+        ImportRequest { knows_consumers: false, ..external() }
+    ));
 }
 
 #[test]

@@ -5,9 +5,7 @@ use std::str::FromStr;
 use k8s_openapi::jiff::Timestamp;
 
 use crate::cli::units::MessageRate;
-use crate::resources::DeathReason;
-
-const MAX_RATE: f64 = 100_000.0;
+use crate::resources::{DeathReason, MAX_RATE};
 
 /// A header and its exact text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,13 +44,15 @@ impl FromStr for Reason {
     }
 }
 
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("write a whole number of messages per second from 1 to {MAX_RATE}, such as 50 or 50/s")]
+pub(super) struct InvalidReplayRate;
+
 /// Parses a rate with the units of `redrive diff --rate`. A replay needs a whole number of messages per second.
-pub(super) fn replay_rate(text: &str) -> Result<i32, String> {
-    let rate = text.parse().ok().map(|MessageRate(rate)| rate);
-    let rate = rate.filter(|rate| rate.fract() == 0.0 && (1.0..=MAX_RATE).contains(rate));
-    rate.map(|rate| rate as i32).ok_or_else(|| {
-        format!("write a whole number of messages per second from 1 to {MAX_RATE}, such as 50 or 50/s")
-    })
+pub(super) fn replay_rate(text: &str) -> Result<i32, InvalidReplayRate> {
+    let MessageRate(rate) = text.parse().map_err(|_| InvalidReplayRate)?;
+    let is_valid = rate.fract() == 0.0 && (1.0..=f64::from(MAX_RATE)).contains(&rate);
+    is_valid.then_some(rate as i32).ok_or(InvalidReplayRate)
 }
 
 /// Parses a timestamp, which must include its UTC offset.
@@ -76,7 +76,7 @@ mod tests {
     fn rate_is_a_whole_number_of_messages_per_second_in_any_unit() {
         assert_eq!(["50", "50/s", "3000/m"].map(replay_rate), [Ok(50), Ok(50), Ok(50)]);
         for wrong in ["0", "0.5", "90/m", "100001", "fast"] {
-            assert!(replay_rate(wrong).unwrap_err().contains("such as 50 or 50/s"), "{wrong}");
+            assert!(replay_rate(wrong).unwrap_err().to_string().contains("such as 50 or 50/s"), "{wrong}");
         }
     }
 

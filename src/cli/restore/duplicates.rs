@@ -31,7 +31,8 @@ pub(super) async fn confirm(restore: &mut QueueRestore, chosen: &ChosenQueue) ->
     }
     let duplicates =
         restore.find_duplicates(queued).map_err(|error| RestoreCommandError::CheckFile(Box::new(error)))?;
-    let (count, total) = (duplicates.count(), restore.total());
+    let count = duplicates.count();
+    let total = restore.total();
     if count == 0 {
         return Ok(true);
     }

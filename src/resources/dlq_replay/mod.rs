@@ -29,6 +29,7 @@ pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, 
 pub(crate) use release::AfterRelease;
 pub(crate) use run::InvalidRun;
 pub use run::RunName;
+pub(crate) use run::numbers::MAX_RATE;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use status::*;

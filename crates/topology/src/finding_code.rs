@@ -5,49 +5,12 @@
 
 use std::fmt;
 
-macro_rules! finding_codes {
-    ($($subject:literal { $($(#[doc = $doc:literal])+ $code:ident,)+ })+) => {
-        /// What a finding is about. Statuses and plan hashes contain the name of the variant, so it never changes.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-        pub enum FindingCode {
-            $($($(#[doc = $doc])+ $code,)+)+
-        }
+use crate::documented_names::documented_names;
 
-        impl FindingCode {
-            pub const ALL: &[Self] = &[$($(Self::$code,)+)+];
+documented_names! {
+    /// What a finding is about. Statuses and plan hashes contain the name of the variant, so it never changes.
+    enum FindingCode;
 
-            pub const fn as_str(self) -> &'static str {
-                match self {
-                    $($(Self::$code => stringify!($code),)+)+
-                }
-            }
-
-            /// `None` for a name that only another version writes.
-            pub fn from_name(name: &str) -> Option<Self> {
-                match name {
-                    $($(stringify!($code) => Some(Self::$code),)+)+
-                    _ => None,
-                }
-            }
-
-            /// The heading under which the reference lists the code.
-            pub const fn subject(self) -> &'static str {
-                match self {
-                    $($(Self::$code)|+ => $subject,)+
-                }
-            }
-
-            /// The doc comment as one line, with a leading space.
-            pub const fn description(self) -> &'static str {
-                match self {
-                    $($(Self::$code => concat!($($doc),+),)+)+
-                }
-            }
-        }
-    };
-}
-
-finding_codes! {
     "The queue that is read" {
         /// The RabbitMQ queue collects messages that an exchange could not route, so these messages have not failed in
         /// a consumer. Add the missing binding before you replay them to that exchange.

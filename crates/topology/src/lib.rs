@@ -11,6 +11,7 @@ mod comparison;
 pub mod consumers;
 pub mod desired;
 pub mod diff;
+mod documented_names;
 pub mod drift;
 pub mod effective;
 mod expand;

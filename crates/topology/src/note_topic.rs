@@ -2,41 +2,12 @@
 //!
 //! `make references` copies the doc comment of each topic to `docs/reference/findings.md`, so write it for users.
 
-macro_rules! note_topics {
-    ($($subject:literal { $($(#[doc = $doc:literal])+ $topic:ident = $name:literal,)+ })+) => {
-        /// What a note is about. Scripts read its name in the output of `redrive diff`, so the name never changes.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub enum NoteTopic {
-            $($($(#[doc = $doc])+ $topic,)+)+
-        }
+use crate::documented_names::documented_names;
 
-        impl NoteTopic {
-            pub const ALL: &[Self] = &[$($(Self::$topic,)+)+];
+documented_names! {
+    /// What a note is about. Scripts read its name in the output of `redrive diff`, so the name never changes.
+    enum NoteTopic;
 
-            pub const fn as_str(self) -> &'static str {
-                match self {
-                    $($(Self::$topic => $name,)+)+
-                }
-            }
-
-            /// The heading under which the reference lists the topic.
-            pub const fn subject(self) -> &'static str {
-                match self {
-                    $($(Self::$topic)|+ => $subject,)+
-                }
-            }
-
-            /// The doc comment as one line, with a leading space.
-            pub const fn description(self) -> &'static str {
-                match self {
-                    $($(Self::$topic => concat!($($doc),+),)+)+
-                }
-            }
-        }
-    };
-}
-
-note_topics! {
     "Notes for consumers" {
         /// Describes the arguments with which an application may declare the work queue. RabbitMQ refuses other
         /// arguments with `PRECONDITION_FAILED`. Compare the note with your application's declaration.

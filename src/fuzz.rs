@@ -17,6 +17,7 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "addresses" => cli::fuzz::addresses,
         "advisories" => redrive_replay::fuzz::advisories,
         "bodies" => rabbitmq::fuzz::bodies,
+        "body-texts" => redrive_replay::fuzz::body_texts,
         #[cfg(feature = "kafka")]
         "client-config" => crate::brokers::kafka::config::fuzz::client_config,
         "duration" => duration,
@@ -37,7 +38,9 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "patterns" => redrive_replay::fuzz::patterns,
         "payloads" => redrive_replay::fuzz::payloads,
         "record-headers" => redrive_replay::fuzz::record_headers,
+        "secrets" => redrive_replay::fuzz::secrets,
         "stories" => crate::actions::story::fuzz::stories,
+        "subjects" => redrive_replay::fuzz::subjects,
         "traces" => redrive_replay::fuzz::traces,
         _ => return None,
     })
@@ -92,6 +95,7 @@ mod tests {
     #[case::addresses("addresses")]
     #[case::advisories("advisories")]
     #[case::bodies("bodies")]
+    #[case::body_texts("body-texts")]
     #[cfg_attr(feature = "kafka", case::client_config("client-config"))]
     #[case::duration("duration")]
     #[case::envelopes("envelopes")]
@@ -109,7 +113,9 @@ mod tests {
     #[case::patterns("patterns")]
     #[case::payloads("payloads")]
     #[case::record_headers("record-headers")]
+    #[case::secrets("secrets")]
     #[case::stories("stories")]
+    #[case::subjects("subjects")]
     #[case::traces("traces")]
     fn seeds_and_their_mutations_pass(#[case] name: &str) {
         let target = super::target(name).unwrap();

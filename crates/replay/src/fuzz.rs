@@ -2,18 +2,23 @@
 
 use crate::cause::{self, Cause, CauseVariant};
 use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::kept::KeptFor;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::dead_letter::secrets::mask_secrets;
 use crate::dead_letter::stack_trace;
 use crate::edit::JsonPatch;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::inspection::search::{SearchableText, TextSearch};
 use crate::inspection::story::{CopyPlace, MessageCopy};
-use crate::kafka::record::{NewRecord, Record, RecordHeader, RecordSource};
-use crate::message::body::{BodyFormat, DecodedBody, MAX_DECODED_BYTES};
+use crate::kafka::delayed_retries::DelayedRetryTopics;
+use crate::kafka::record::{NewRecord, Record, RecordHeader, RecordOrigin, RecordSource};
+use crate::message::body::{BodyFormat, DecodedBody, MAX_DECODED_BYTES, text};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, Properties};
-use crate::nats::format::{Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage};
+use crate::nats::format::{
+    Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage, SubjectMapping,
+};
 use crate::payload::{Payload, remove_custom_wrappers};
 use crate::sqs::format::{
     self as sqs, Arn, AttributeValue, MessageAttribute, NewMessage, ReceivedMessage, SendTarget,
@@ -49,6 +54,34 @@ pub fn patterns(input: &[u8]) {
     {
         assert!(search.find(&searchable).is_some());
     }
+}
+
+/// No text before a URL keeps its password from being masked.
+pub fn secrets(input: &[u8]) {
+    const PASSWORD: &str = "Hunter2pass";
+    let text = String::from_utf8_lossy(input).replace(PASSWORD, "");
+    let text = format!("{text}\nno route to amqp://shop:{PASSWORD}@mq");
+    let masked = mask_secrets(&text);
+    assert!(!masked.contains(PASSWORD));
+    assert_eq!(masked.lines().count(), text.lines().count());
+}
+
+/// Any bytes can be read as text, and that text is found again inside a JSON string.
+pub fn body_texts(input: &[u8]) {
+    let text = &text::readings(input)[0];
+    let json = serde_json::to_string(text).expect("JSON");
+    assert!(text::readings(json.as_bytes()).iter().any(|reading| reading.contains(&**text)));
+}
+
+/// A transform that keeps all tokens keeps a subject. The lines are `src`, `dest` and the subject.
+pub fn subjects(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    let [src, dest, subject] = Vec::from_iter(text.lines())[..] else { return };
+    let transform = |src: &str, dest: &str| {
+        SubjectMapping { src: src.to_owned(), dest: dest.to_owned(), headers_only: false }.transform(subject)
+    };
+    transform(src, dest);
+    assert!(transform("*.>", "$1.>").is_none_or(|stored| stored == subject));
 }
 
 /// A decoded body stays within the limit, and MessagePack becomes valid JSON.
@@ -135,8 +168,12 @@ pub fn record_headers(input: &[u8]) {
         RecordHeader { name, value: parts.next().map(Vec::from) }
     };
     let headers: Vec<_> = input.split(|byte| *byte == b'\n').map(to_header).collect();
-    let message = Record { headers: headers.clone(), ..Record::default() }.into_message("orders-dlt", "id");
+    let record = Record { headers: headers.clone(), ..Record::default() };
+    DelayedRetryTopics::among(["orders_retry_2000"].into_iter()).add(&record, &["orders"]);
+    let message = record.into_message("orders-dlt", "id");
     RecordSource::of(&message.properties);
+    RecordOrigin::of(&message, FrameworkTable::BUILT_IN);
+    KeptFor::read(&message.properties);
     check_dead_letter(&message);
     assert_eq!(NewRecord::from_parts(message.properties, message.body).headers, headers);
 }

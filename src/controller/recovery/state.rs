@@ -301,7 +301,9 @@ impl PipelineRecovery {
         let open = replays.iter().filter(|replay| replay.summary().is_none() && !replay.spec.suspend);
         let moved = open.filter_map(|replay| Some(replay.progress()?.replayed.unsigned_abs())).max();
         self.usual.skip_replay(moved, now);
-        self.breaker.set_failed_tests(self.timing.failed_tests(moved, now));
+        // Without other evidence of an outage, the discount could hide all real successes, and open the breaker.
+        let is_outage = self.timing.is_outage() || breaker::is_tripped(breaker::current(pipeline));
+        self.breaker.set_failed_tests(if is_outage { self.timing.failed_tests(moved, now) } else { 0 });
         let (step, mut status) = decide(&RecoveryFacts {
             pipeline,
             replays,

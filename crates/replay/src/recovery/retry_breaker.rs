@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::traffic::{TrafficHistory, TrafficWindow};
+use super::traffic::{FailurePattern, TrafficHistory, TrafficWindow};
 use crate::settings::millis;
 use crate::settings::thresholds::{HOLD_TIME, WINDOW};
 
@@ -24,6 +24,10 @@ pub struct BreakerThresholds {
 }
 
 impl BreakerThresholds {
+    fn pattern(&self, failed_tests: u64) -> FailurePattern {
+        FailurePattern { attempts: self.attempts, failed_tests }
+    }
+
     /// The breaker closes only at half the failure odds at which it opens, so that it does not flap.
     fn is_unhealthy(&self, window: TrafficWindow) -> bool {
         window.failures > 0
@@ -34,7 +38,7 @@ impl BreakerThresholds {
     /// Whether an outage has begun again. That takes as many deliveries as opening the breaker, because a few can all
     /// fail by chance.
     fn is_relapse(&self, traffic: &TrafficHistory) -> bool {
-        let mut windows = traffic.observed(0, self.attempts).filter(|window| window.is_long);
+        let mut windows = traffic.observed(0, self.pattern(0)).filter(|window| window.is_long);
         windows
             .find(|window| window.counts.failures + window.counts.successes >= self.min_deliveries)
             .is_some_and(|window| self.is_unhealthy(window.counts))
@@ -71,7 +75,7 @@ impl RetryBreaker {
         self.record_unhealthy(traffic.last()?.time);
         self.earliest_close = self.last_unhealthy + 2 * millis(WINDOW);
         // Acknowledgements may belong to copies in the DLQ, and only a long window can match the two.
-        let found = traffic.observed(self.last_open, thresholds.attempts).find(|window| {
+        let found = traffic.observed(self.last_open, thresholds.pattern(self.failed_tests)).find(|window| {
             window.counts.failures + window.counts.successes >= thresholds.min_deliveries
                 && (window.is_long || !window.has_acknowledgements)
         });
@@ -101,14 +105,13 @@ impl RetryBreaker {
     /// As [`Self::closes`], while messages are still retried.
     #[doc(hidden)]
     pub fn would_close(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
-        let recent = traffic.observed(0, thresholds.attempts).find(|window| window.is_long);
-        let Some((mut window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {
+        let recent = traffic.observed(0, thresholds.pattern(self.failed_tests)).find(|window| window.is_long);
+        let Some((window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {
             return false;
         };
-        window.successes = window.successes.saturating_sub(self.failed_tests);
         // The next updates of the counters still include deliveries without retries.
         self.last_open = last.time + millis(WINDOW);
-        let mut latest = traffic.observed(0, thresholds.attempts).take_while(|window| !window.is_long);
+        let mut latest = traffic.observed(0, thresholds.pattern(0)).take_while(|window| !window.is_long);
         let would_reopen = latest.any(|window| {
             !window.has_acknowledgements && window.counts.failures >= thresholds.min_deliveries
         });

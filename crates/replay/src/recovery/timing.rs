@@ -230,6 +230,11 @@ impl RecoveryTiming {
         self.successes
     }
 
+    /// Whether as many messages as in a test have failed, and none has succeeded since.
+    pub fn is_outage(&self) -> bool {
+        self.health.is_outage()
+    }
+
     /// Whether the next attempt may follow within seconds.
     #[must_use]
     pub fn is_urgent(&self) -> bool {

@@ -72,10 +72,20 @@ pub(super) struct ObservedWindow {
     pub(super) is_long: bool,
 }
 
+/// How failures appear in the counters.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FailurePattern {
+    /// The number of deliveries that precede a dead letter.
+    pub(super) attempts: u64,
+    /// The acknowledgements that may belong to failed test messages, which have one delivery and leave the depth of
+    /// the DLQ unchanged.
+    pub(super) failed_tests: u64,
+}
+
 impl ObservedWindow {
-    /// `attempts` is the number of deliveries that precede a dead letter. `ended` is a lower bound for all deliveries
-    /// that consumers no longer hold.
-    fn between(first: &StoredSample, last: &StoredSample, attempts: u64, ended: u64) -> Self {
+    /// `ended` is a lower bound for all deliveries that consumers no longer hold.
+    fn between(first: &StoredSample, last: &StoredSample, pattern: FailurePattern, ended: u64) -> Self {
+        let FailurePattern { attempts, failed_tests } = pattern;
         let (retrying_before, retrying) = first.retrying.zip(last.retrying).unwrap_or_default();
         let first = &first.counters;
         let last = &last.counters;
@@ -83,8 +93,9 @@ impl ObservedWindow {
         let acknowledged = last.acknowledged - first.acknowledged;
         // A consumer that publishes its failures to the DLQ acknowledges the last attempt of each. Any other ratio of
         // deliveries to acknowledgements shows successes.
-        let may_be_copies =
-            estimate.deliveries.abs_diff(acknowledged.saturating_mul(attempts)) <= acknowledged / 2;
+        let tolerance =
+            acknowledged / 2 + failed_tests.min(acknowledged).saturating_mul(attempts.saturating_sub(1));
+        let may_be_copies = estimate.deliveries.abs_diff(acknowledged.saturating_mul(attempts)) <= tolerance;
         let successes = if may_be_copies { estimate.successes } else { acknowledged };
         let arrived = (last.dead_letters + retrying).saturating_sub(first.dead_letters + retrying_before);
         let rejected = ended.saturating_sub(first.delivered + acknowledged);
@@ -93,7 +104,7 @@ impl ObservedWindow {
             .max(rejected / attempts.max(1))
             .min(estimate.deliveries.saturating_sub(successes));
         Self {
-            counts: TrafficWindow { successes, failures, ..estimate },
+            counts: TrafficWindow { successes: successes.saturating_sub(failed_tests), failures, ..estimate },
             has_acknowledgements: acknowledged > 0,
             is_long: last.time - first.time >= millis(WINDOW),
         }
@@ -149,10 +160,14 @@ impl TrafficHistory {
     }
 
     /// The windows that begin no earlier than `since` and end with the last sample, the shortest first.
-    pub(super) fn observed(&self, since: u64, attempts: u64) -> impl Iterator<Item = ObservedWindow> {
+    pub(super) fn observed(
+        &self,
+        since: u64,
+        pattern: FailurePattern,
+    ) -> impl Iterator<Item = ObservedWindow> {
         let last = self.0.back().copied().unwrap_or_default();
         let ended = self.ended_deliveries();
-        self.starts(since).map(move |first| ObservedWindow::between(first, &last, attempts, ended))
+        self.starts(since).map(move |first| ObservedWindow::between(first, &last, pattern, ended))
     }
 
     fn starts(&self, since: u64) -> impl Iterator<Item = &StoredSample> {

@@ -359,6 +359,39 @@ mod breaker_is_never_worse {
         .assert(|run| matches!(run.switches()[..], [_, 200..=250]));
     }
 
+    /// With short delays, one test follows another, so every window of the counters has their acknowledgements. The
+    /// operator starts when the first messages have used up their retries.
+    #[rstest]
+    fn acknowledged_copies_of_test_messages_do_not_keep_the_breaker_closed(#[values(2, 5)] per_second: u64) {
+        Scenario {
+            rule: "{delays: [5s, 10s, 30s], circuitBreaker: {}}",
+            retries: &[1, 2, 4, 8],
+            framework: ReportsErrors,
+            per_hour: per_second * HOUR,
+            events: &[(0, GoodDeadLetters(60)), (0, PoisonDeadLetters(20)), (1, OperatorStops(8))],
+            outage: 0..60,
+            runs_on: 0,
+            ..SMALL
+        }
+        .assert(|run| matches!(run.switches()[..], [10..=30]));
+    }
+
+    #[rstest]
+    fn breaker_stays_closed_if_a_few_messages_succeed_between_failing_tests(
+        #[values(Rejects, ReportsErrors)] framework: Framework,
+    ) {
+        Scenario {
+            rule: "{delays: [5s, 10s, 30s], circuitBreaker: {}}",
+            framework,
+            per_hour: 3 * HOUR,
+            affected_percent: 70,
+            outage: 10..130,
+            runs_on: 0,
+            ..SMALL
+        }
+        .assert(|run| run.switches().is_empty());
+    }
+
     #[rstest]
     fn breaker_stays_closed_without_failures(
         #[values(Consumer::Polls(60), Consumer::Slow(1))] consumer: Consumer,

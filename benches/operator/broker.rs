@@ -129,11 +129,9 @@ impl Broker {
         if let (true, Ok(dev)) =
             (ours.contains(&self.base.replace("http://", "")), std::env::var("REDRIVE_DEV"))
         {
-            for command in ["stop_app", "reset", "start_app"] {
-                let done = Command::new(&dev).args(["broker", "ctl", "43", command]).output()?;
-                if !done.status.success() {
-                    return Err(String::from_utf8_lossy(&done.stderr).into_owned().into());
-                }
+            let done = Command::new(&dev).args(["broker", "reset", "43"]).output()?;
+            if !done.status.success() {
+                return Err(String::from_utf8_lossy(&done.stderr).into_owned().into());
             }
         }
         for vhost in vhosts {

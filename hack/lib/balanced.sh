@@ -106,6 +106,11 @@ balanced_stop() {
     trio_down
 }
 
+balanced_reset() {
+    balanced_stop
+    balanced_start
+}
+
 balanced_remove() {
     rm -rf --one-file-system "$STATE"
 }

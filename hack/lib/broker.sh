@@ -319,15 +319,18 @@ broker_down() {
 }
 
 cmd_broker() {
-    [ $# -ge 2 ] || die "usage: hack/dev broker start|stop|kill|ctl VERSION [ARGS...]"
+    [ $# -ge 2 ] || die "usage: hack/dev broker start|stop|kill|reset|ctl VERSION [ARGS...]"
     local action=$1 version=$2
     shift 2
     broker_check_version "$version"
     ! external_broker "$version" || die "broker $version is not ours: REDRIVE_BROKER_${version}_URI is set"
     [ -n "$SLOT" ] || die "'$NAME' was never started: hack/dev up"
     if is_balanced "$version"; then
-        [ "$action" = ctl ] || die "tests share the three nodes, so only ctl is allowed: hack/dev trio has nodes to kill"
-        in_companion balanced_ctl "$@"
+        case $action in
+            ctl) in_companion balanced_ctl "$@" ;;
+            reset) in_companion balanced_reset ;;
+            *) die "tests share the three nodes, so only ctl and reset are allowed: hack/dev trio has nodes to kill" ;;
+        esac
         return
     fi
     case $action in
@@ -343,6 +346,12 @@ cmd_broker() {
             lock_name
             step "broker $version killed" daemon_kill "broker-$version" || die "broker $version does not run"
             ;;
+        reset)
+            broker_cache "$version"
+            for action in stop_app reset start_app; do
+                rabbit_ctl "$version" "$action"
+            done
+            ;;
         ctl)
             # Another checkout may have started it from another system.
             broker_cache "$version"
@@ -352,6 +361,6 @@ cmd_broker() {
                 rabbit_ctl "$version" "$@"
             fi
             ;;
-        *) die "usage: hack/dev broker start|stop|kill|ctl VERSION [ARGS...]" ;;
+        *) die "usage: hack/dev broker start|stop|kill|reset|ctl VERSION [ARGS...]" ;;
     esac
 }

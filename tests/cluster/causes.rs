@@ -127,7 +127,7 @@ async fn survey_does_not_read_an_unchanged_dlq_again_after_a_restart() {
 }
 
 #[tokio::test]
-async fn status_reports_why_a_dlq_is_not_surveyed() {
+async fn status_reports_why_a_dlq_is_not_surveyed_or_only_sampled() {
     let world = world("survey-limits", json!({"deadLetter": {"queueType": "classic"}})).await;
     let wire = Wire::open(&world).await;
     let consumer = wire.keep(DLQ).await;
@@ -138,7 +138,9 @@ async fn status_reports_why_a_dlq_is_not_surveyed() {
     until_survey(&world, says("has consumers")).await;
     consumer.close(200, "done".into()).await.unwrap();
     wire.publish("", DLQ, numbered(0..20_000)).await;
-    assert_eq!(until_survey(&world, says("more than 20000 messages")).await.causes, []);
+    let sample = until_survey(&world, |survey| survey.depth == 20_001).await;
+    assert_eq!(sample.messages, Some(2_000));
+    assert!(sample.incomplete.unwrap().contains("a sample of the oldest messages"));
     world.broker.grant(&world.vhost, &world.namespace, "^(orders|redrive\\.owner)").await;
     until_survey(&world, says("redrive.lock")).await;
     world.leave().await;

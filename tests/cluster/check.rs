@@ -207,32 +207,39 @@ async fn team_console_without_a_ready_pod_is_a_problem() {
     world.leave().await;
 }
 
-#[tokio::test]
-async fn audit_stream_unreachable_from_the_cli_is_reported_as_not_checked() {
-    let world = World::new("check-audit").await;
-    let labels = json!({"app.kubernetes.io/name": "redrive", "app.kubernetes.io/component": "controller"});
-    let env = json!([{"name": "REDRIVE_AUDIT_VHOST", "value": world.vhost}, {"name": "REDRIVE_AUDIT_SECRET", "value": SECRET}]);
-    let pod = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "none", "env": env}]}});
-    let operator = json!({
-        "metadata": {"name": "redrive", "labels": labels},
-        "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": pod},
-    });
-    let deployments = Api::<Deployment>::namespaced(world.client.clone(), &world.namespace);
-    deployments.create(&PostParams::default(), &serde_json::from_value(operator).unwrap()).await.unwrap();
-    for (change, expected) in [
-        (None, "Works"),
-        (Some(("password", "wrong")), "Problem"),
-        (Some(("amqpUri", "amqp://127.0.0.1:1")), "NotChecked"),
-    ] {
-        let mut secret = world.secret();
-        secret.extend(change.map(|(key, value)| (key, value.to_owned())));
-        world.write_secret(&secret).await;
-        let parts = checked_parts(&world).await;
-        // The output lists each operator's audit stream directly after that operator.
-        let ours = parts
-            .iter()
-            .position(|(part, (_, text))| part == "operator" && text.starts_with(&world.namespace));
-        assert_eq!(parts[ours.unwrap() + 1].1.0, expected, "{parts:#?}");
+/// The commands of other tests would find the operator's audit stream, because they search all namespaces.
+mod alone {
+    use super::*;
+
+    #[tokio::test]
+    async fn audit_stream_unreachable_from_the_cli_is_reported_as_not_checked() {
+        let world = World::new("check-audit").await;
+        let labels =
+            json!({"app.kubernetes.io/name": "redrive", "app.kubernetes.io/component": "controller"});
+        let env = json!([{"name": "REDRIVE_AUDIT_VHOST", "value": world.vhost}, {"name": "REDRIVE_AUDIT_SECRET", "value": SECRET}]);
+        let pod = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "none", "env": env}]}});
+        let operator = json!({
+            "metadata": {"name": "redrive", "labels": labels},
+            "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": pod},
+        });
+        let deployments = Api::<Deployment>::namespaced(world.client.clone(), &world.namespace);
+        deployments.create(&PostParams::default(), &serde_json::from_value(operator).unwrap()).await.unwrap();
+        for (change, expected) in [
+            (None, "Works"),
+            (Some(("password", "wrong")), "Problem"),
+            (Some(("amqpUri", "amqp://127.0.0.1:1")), "NotChecked"),
+        ] {
+            let mut secret = world.secret();
+            secret.extend(change.map(|(key, value)| (key, value.to_owned())));
+            world.write_secret(&secret).await;
+            let parts = checked_parts(&world).await;
+            // The output lists each operator's audit stream directly after that operator.
+            let ours = parts
+                .iter()
+                .position(|(part, (_, text))| part == "operator" && text.starts_with(&world.namespace));
+            assert_eq!(parts[ours.unwrap() + 1].1.0, expected, "{parts:#?}");
+        }
+        deployments.delete("redrive", &kube::api::DeleteParams::default()).await.unwrap();
+        world.leave().await;
     }
-    world.leave().await;
 }

@@ -37,9 +37,13 @@ fn one_more_binding() -> Value {
 
 const BOUND: &str = "binding orders.exchange -> orders.queue [changed] {}";
 
-/// Whether the request lists all queues of the vhost.
-fn reads_all(request: &Request, vhost: &str) -> bool {
+fn lists_queues(request: &Request, vhost: &str) -> bool {
     request.path.contains(&format!("/queues/{vhost}?"))
+}
+
+/// Whether the request lists the declarations of all queues of the vhost.
+fn reads_all(request: &Request, vhost: &str) -> bool {
+    lists_queues(request, vhost) && request.path.contains("arguments")
 }
 
 #[tokio::test]
@@ -50,6 +54,8 @@ async fn one_edit_reads_the_objects_of_its_own_pipeline() {
     assert!(world.broker.contents(&world.vhost).await.contains(&BOUND.to_owned()));
     let seen = world.proxy.seen();
     assert!(!seen.iter().any(|request| reads_all(request, &world.vhost)), "{seen:#?}");
+    // Only the list has the totals of quorum queues on every node.
+    assert_eq!(seen.iter().filter(|request| lists_queues(request, &world.vhost)).count(), 1, "{seen:#?}");
     assert!(!seen.iter().any(|request| request.path.contains("crowd")), "{seen:#?}");
     assert_eq!(world.proxy.writes().len(), 1, "{:#?}", world.proxy.writes());
     world.leave().await;

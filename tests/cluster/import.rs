@@ -7,6 +7,7 @@ use redrive::api::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::clusters::CLUSTER;
+use crate::support::eventually;
 use crate::support::proxy::Action;
 use crate::support::world::{World, describe, inventory};
 
@@ -227,8 +228,13 @@ async fn import_of_one_queue_reads_statistics_only_for_its_related_queues() {
         declare_rabbitkits(&world, queue).await;
     }
     let all = import(&world, &[]).await;
-    world.proxy.forget();
-    assert_eq!(import(&world, &["--queue", "orders"]).await, all[1..]);
+    // A manifest gets `survey` only after the broker's statistics show that the new DLQ has no consumer.
+    eventually("one queue is imported as it is among all", async || {
+        world.proxy.forget();
+        let one = import(&world, &["--queue", "orders"]).await;
+        if one == all[1..] { Ok(()) } else { Err(format!("{one:?} differs from {all:?}")) }
+    })
+    .await;
     let mut counted: Vec<String> = world.proxy.seen().into_iter().map(|request| request.path).collect();
     counted.retain(|path| {
         ["enable_queue_totals", "consumers", "message_stats"].iter().any(|part| path.contains(part))

@@ -141,6 +141,8 @@ fn shows_what_is_documented(text: &str) {
         .filter(|name| !ours.contains(*name) && !COUNTED_ELSEWHERE.contains(&name.as_str()))
         // The tests of pipelines on NATS scrape these.
         .filter(|name| !name.starts_with("redrive_collector_"))
+        // The test of recent errors scrapes this one.
+        .filter(|name| *name != "redrive_retry_cause_since_timestamp_seconds")
         .collect();
     assert!(missing.is_empty(), "documented and not there: {missing:?}\n{text}");
     let unknown: Vec<_> = ours.difference(&documented).collect();

@@ -127,6 +127,6 @@ async fn retrying_messages_are_counted_by_status_and_named_by_a_search() {
     world.broker.fill(&world.vhost, &retry_queue(&pipeline).unwrap(), 3).await;
     until_status(&world, "/pipelines/0/retrying", json!(3)).await;
     let (_, _, err) = run(&["inspect", "orders", "--search", "4711", "-n", &world.namespace], &[]).await;
-    assert!(err.contains("Not searched: the retry queues"), "{err}");
+    assert!(err.contains("Searched: orders.queue.dlq; the retry queues"), "{err}");
     world.leave().await;
 }

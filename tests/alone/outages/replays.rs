@@ -88,7 +88,7 @@ impl Stage {
         // Slows down, so that enough messages are left for the next kill.
         self.world.edit_replay("r", pace(SLOWLY)).await;
         let replay = self.world.replays().get("r").await.unwrap();
-        assert_eq!(phase_of(&replay), "Running", "it has not ended: {replay:?}");
+        assert!(["Running", "Paused"].contains(&&*phase_of(&replay)), "it has ended: {replay:?}");
         // The consuming connection's lock persists until its node is back.
         self.trio.start_again(victim).await;
         let before = self.progress().await;
@@ -127,15 +127,16 @@ async fn kills_lose_nothing(version: &str, purpose: &str, messages: usize, victi
         copies.lost(messages).len(),
         copies.doubled(),
     );
-    assert!(
-        left.ids().is_empty(),
-        "{progress:?}, left {:?}, not moved {:?}",
-        left.ids(),
-        copies.lost(messages)
-    );
     assert!(copies.lost(messages).is_empty(), "{:?}", copies.lost(messages));
-    assert!(copies.doubled() <= possible, "{progress:?}");
-    assert!(possible <= WINDOW * victims.len(), "{progress:?}");
+    // A leader that dies takes the acknowledgements with it that it has not applied. Their originals stay in the DLQ.
+    let originals = left.ids().len();
+    let outcome = progress.outcome.unwrap().message;
+    assert!(
+        originals == 0 || outcome.contains("originals of moved messages"),
+        "{originals} are left: {outcome}"
+    );
+    assert!(copies.doubled() + originals <= possible, "{originals} are left: {outcome}");
+    assert!(copies.doubled() <= WINDOW * victims.len(), "{outcome}");
     copies.assert_alike();
     let Stage { world, trio: _trio, .. } = stage;
     world.leave().await;

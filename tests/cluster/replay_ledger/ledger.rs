@@ -151,8 +151,9 @@ impl Account {
     }
 
     fn movable(&self) -> Vec<Letter> {
-        let is_movable =
-            |letter: &&Letter| self.operation.target() != Some(SOURCE) || letter.replays() < MAX_REPLAYS;
+        let is_movable = |letter: &&Letter| {
+            self.operation.target() != Some(SOURCE) || letter.limited_replays() < MAX_REPLAYS
+        };
         self.planned.iter().filter(is_movable).cloned().collect()
     }
 

@@ -38,8 +38,17 @@ impl Letter {
         self.properties.headers().as_ref()?.inner().get(name)
     }
 
+    fn count(&self, name: &str) -> i64 {
+        self.header(name).and_then(AMQPValue::as_long_long_int).unwrap_or(0)
+    }
+
     pub(super) fn replays(&self) -> i64 {
-        self.header("x-redrive-replay-count").and_then(AMQPValue::as_long_long_int).unwrap_or(0)
+        self.count("x-redrive-replay-count")
+    }
+
+    /// The replays that count towards `maxReplaysPerMessage`.
+    pub(super) fn limited_replays(&self) -> i64 {
+        self.replays() - self.count("x-redrive-recovery-count") - self.count("x-redrive-test-count")
     }
 
     /// The time of the last failure, in seconds since 1970.

@@ -459,6 +459,7 @@ impl<'a> Scenario<'a> {
     /// Turns recovery on for one automatic replay. The replays of users would block it.
     async fn recover(&mut self) {
         self.finish_replays().await;
+        self.delete_cancelled_replays().await;
         self.publish(Arrival::Published, ERRORS[1], HEALTHY_TENANT).await;
         let select = json!({"headers": {"tenant": HEALTHY_TENANT}});
         let rule = json!({"select": select, "includeUnknownAge": true, "pace": {"messagesPerSecond": 32}});
@@ -471,6 +472,15 @@ impl<'a> Scenario<'a> {
         self.run(OpenReplay { name: object.name_any(), review: Review::Immediate, account, process: None })
             .await;
         self.end_recovery().await;
+    }
+
+    /// A request that was cancelled instead of approved withholds its messages from recovery until it is deleted.
+    async fn delete_cancelled_replays(&self) {
+        let replays = self.world.replays().list(&Default::default()).await.unwrap();
+        for replay in replays.iter().filter(|replay| replay.spec.cancel && !replay.is_automatic()) {
+            self.world.delete_replay(&replay.name_any()).await;
+            self.world.until_replay_is_gone(&replay.name_any()).await;
+        }
     }
 
     /// Late arrivals may have caused another automatic replay. It is cancelled, and needs a worker to end.

@@ -21,7 +21,7 @@ pub(crate) const TEST_MESSAGES: u64 = 5;
 /// The test messages of one round, until messages succeed, and the messages that check a lower rate. It bounds the load
 /// on a dependency that is down.
 pub(crate) const MAX_TESTS: u64 = 20;
-/// The failed tests that end a user's replay. Each counts against its message's replay limit.
+/// The failed tests that end a user's replay.
 pub(crate) const MAX_FAILED_TESTS: u64 = 100;
 /// How long messages wait for consumers, which may poll or have to start, and behind a cause whose tests fail.
 pub(crate) const MAX_WAIT: Duration = Duration::from_secs(600);

@@ -35,7 +35,7 @@ export const link = (page, name) => page.getByRole("link", { name }).first();
 export const button = (page, name) => page.getByRole("button", { name, exact: true }).first();
 
 /** No finding of axe-core and no horizontal scrolling: light on a desktop, and dark on a phone. */
-export async function check(page, name) {
+export async function check(page, name, { fullPage = false } = {}) {
   await page.waitForLoadState();
   await page.evaluate(axe.source);
   // A hidden page gets no live updates, which would replace the elements under axe-core.
@@ -45,7 +45,8 @@ export async function check(page, name) {
     await page.setViewportSize(viewport);
     const { violations } = await page.evaluate(() => window.axe.run({ preload: false, resultTypes: ["violations"] }));
     const findings = violations.map(({ id, nodes }) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`);
-    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/console-${name}${suffix}.png` });
+    const path = `${process.env.SCREENSHOTS}/console-${name}${suffix}.png`;
+    if (process.env.SCREENSHOTS) await page.screenshot({ path, fullPage });
     assert.deepEqual(findings, [], name + suffix);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), viewport.width, name + suffix);
   }

@@ -42,6 +42,8 @@ async function incident(requesterAddress, approverAddress) {
   let clicks = 0;
   const click = (target) => target.click().then(() => clicks++);
   await see(page, "duplicate key value");
+  // The demo publishes hours of failures at once, which count as growth for a minute.
+  if (process.env.SCREENSHOTS) await page.getByText(/\d\/min/).waitFor({ state: "hidden", timeout: 180_000 });
   await check(page, "overview");
   await click(link(page, /^orders$/));
   await see(page, "2,000 messages read");
@@ -67,7 +69,7 @@ async function incident(requesterAddress, approverAddress) {
   await check(approver, "overview-without-broker");
   await click(link(approver, /^orders-\d+/));
   await see(approver, "320 of 2,000 messages");
-  await check(approver, "approval");
+  await check(approver, "approval", { fullPage: true });
   await click(button(approver, "Approve this plan"));
   await page.locator(".badge", { hasText: /^Completed$/ }).waitFor();
   assert.equal(clicks, 6);

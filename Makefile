@@ -19,13 +19,13 @@ screenshots: demo ## make the pictures of the console in docs/images
 demo-down: ## delete what the demo has created, and stop what it has started
 	@hack/demo down
 
-test: ## run the tests without services, and the main tests on RabbitMQ, Kafka, SQS, NATS and Kubernetes
+test: ## run the unit tests, and the main tests on RabbitMQ, Kafka, SQS, NATS and Kubernetes
 	@hack/test main
 
 test-fast: ## run lint and the tests that need neither cluster nor broker
 	@hack/test fast
 
-test-system: ## run the second stage of CI: outages, further failures and threats, the chart, the demo, the packages
+test-system: ## run the second stage of CI: simulations, outages, further failures and threats, the chart, the demo, the packages
 	@hack/test system
 
 test-full: ## run lint and all tests (LONG=1 adds hours of long series, optimised binaries and the newest Kubernetes)

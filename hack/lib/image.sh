@@ -47,7 +47,7 @@ image_exists() {
 image_pause() {
     ! image_exists "$PAUSE_IMAGE" || return 0
     machine_require_go
-    CGO_ENABLED=0 go build -C "$HACK/kube" -trimpath -ldflags='-s -w' -o "$STATE/pause" ./pause
+    CGO_ENABLED=0 go build -C "$HACK/kube" -trimpath -gcflags=all=-dwarf=false -ldflags=-s -o "$STATE/pause" ./pause
     image_make "$PAUSE_IMAGE" "$STATE/pause" --config.user 65535:65535
 }
 

@@ -25,7 +25,7 @@ test: ## run the unit tests, and the main tests on RabbitMQ, Kafka, SQS, NATS an
 test-fast: ## run lint and the tests that need neither cluster nor broker
 	@hack/test fast
 
-test-system: ## run the second stage of CI: simulations, outages, further failures and threats, the chart, the demo, the packages
+test-system: ## run the second stage of CI: further features, failures and threats, simulations, the chart, the demo, the packages
 	@hack/test system
 
 test-full: ## run lint and all tests (LONG=1 adds hours of long series, optimised binaries and the newest Kubernetes)

@@ -7,8 +7,9 @@ use futures::StreamExt as _;
 use kube::api::ListParams;
 use lapin::message::Delivery;
 use lapin::options::BasicAckOptions;
-use redrive::api::DlqReplay;
+use redrive::api::{DlqReplay, RetryPipeline};
 use redrive_testkit::terminal::{assert_one_question, on_screen};
+use rstest::rstest;
 use serde_json::json;
 
 use crate::support::amqp::Wire;
@@ -146,5 +147,34 @@ async fn ordinary_replay_asks_once() {
     assert_eq!(code, 0, "{screen}");
     assert_one_question(&screen);
     consumer.abort();
+    world.leave().await;
+}
+
+/// Five messages need two hours, because each is followed by a pause.
+#[rstest]
+#[case::confirmed("", Some("5h"))]
+#[case::script(" --yes", None)]
+#[tokio::test]
+async fn slow_replay_gets_a_longer_deadline_only_if_a_user_confirms_it(
+    #[case] flag: &str,
+    #[case] deadline: Option<&str>,
+) {
+    let world = with_pipelines("deadline", &[("cards", "payments", 5)], json!({})).await;
+    let has_depth = |pipeline: &RetryPipeline| {
+        let mut queues = pipeline.status.iter().flat_map(|status| &status.queues);
+        queues.any(|queue| queue.messages == Some(5))
+    };
+    world.until("cards", "knows the depth of its DLQ", has_depth).await;
+    let words = format!("replay cards --name slow -j fixed --without-consumers --batch 1 --pause 30m{flag}");
+    let cancel = async {
+        world.until_messages(&[("cards.queue", 1)]).await;
+        world.edit_replay("slow", json!({"cancel": true})).await
+    };
+
+    let ((_, screen), replay) = tokio::join!(on_terminal(&world, &words, "y\n"), cancel);
+
+    assert_eq!(json!(replay.spec.deadline), json!(deadline), "{screen}");
+    let findings = json!(replay.status.unwrap().plan.unwrap().findings).to_string();
+    assert_eq!(findings.contains("DeadlineTooShort"), deadline.is_none(), "{findings}");
     world.leave().await;
 }

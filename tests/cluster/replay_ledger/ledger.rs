@@ -199,7 +199,9 @@ impl Account {
         if summary.selected.is_none() {
             ensure!(self.moved.is_empty() && summary.replayed == 0, "messages have moved without a read");
             let is_empty = self.planned.is_empty() && summary.result == ReplayReason::Completed;
-            ensure!(is_cancelled || is_empty, "the replay has not run");
+            let has_only_exhausted = !self.planned.is_empty() && self.movable().is_empty();
+            let is_refused = has_only_exhausted && summary.result == ReplayReason::PreflightFailed;
+            ensure!(is_cancelled || is_empty || is_refused, "the replay has not run");
             return Ok(());
         }
         let parts = [Some(summary.replayed), summary.stayed, summary.disappeared, summary.uncounted];

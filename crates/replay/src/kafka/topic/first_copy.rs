@@ -17,7 +17,8 @@ const STARTUP_TIME: Duration = Duration::from_secs(5);
 
 /// A consumer that gets its partition late can skip a copy although the group's members stay the same. Without other
 /// traffic it then never commits, so the record is published again after this time, which doubles with each repeat.
-const FIRST_REPEAT_DELAY: Duration = Duration::from_secs(30);
+/// It must exceed the usual intervals between commits: by default 30 seconds in Kafka Streams, and 60 in Kafka Connect.
+const FIRST_REPEAT_DELAY: Duration = Duration::from_secs(75);
 
 /// The period in which a group has the same members, without a rebalance.
 #[derive(Clone, Copy, Debug, Default)]
@@ -133,7 +134,8 @@ mod tests {
 
     #[rstest]
     #[case::in_work(None, 8, "aaaa", Wait)]
-    #[case::no_commit_for_long(None, 8, "aaaaaaaa", Publish)]
+    #[case::connect_commits_once_a_minute(None, 8, &"a".repeat(15), Wait)]
+    #[case::no_commit_for_long(None, 8, &"a".repeat(17), Publish)]
     #[case::handled(Some(8), 8, "aaa", Confirm)]
     #[case::outdated_end(Some(8), 7, "aaa", Wait)]
     #[case::commit_in_front(Some(7), 9, "aa-b", Confirm)]

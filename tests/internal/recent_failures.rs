@@ -15,3 +15,15 @@ async fn warning_gives_the_last_failure_and_allows_for_a_fix() {
     assert!(text.starts_with("failed as recently as 20"), "{text}");
     assert!(text.ends_with("5 of the selected messages may fail again, unless the cause is fixed"), "{text}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn replay_that_keeps_its_originals_gets_the_warning_too() {
+    let fixture = MemoryFixture::new();
+    fixture.dead_letter(orders(0..5)).await;
+    let mut run = TestReplay::to_settings(&*fixture.client(), &fixture, &json!({}));
+    run.edit.get_or_insert_default().originals_queue = Some("originals".to_owned());
+
+    let findings = TestReplay::plan_run(fixture.client(), run).await.unwrap().plan.shown.findings;
+
+    assert!(findings.iter().any(|finding| finding.check == "StillFailing"), "{findings:?}");
+}

@@ -21,7 +21,7 @@ pub(super) fn check_failing_causes(
     words: BrokerWords,
 ) -> Option<Finding> {
     if ReplayOperation::of(run) != ReplayOperation::Replay
-        || run.edit.is_some()
+        || run.edits_messages()
         || run.criteria.recovery.is_some()
     {
         return None;

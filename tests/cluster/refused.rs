@@ -116,6 +116,26 @@ async fn change_from_managed_to_external_work_queue_is_refused() {
 }
 
 #[tokio::test]
+async fn new_pipeline_that_differs_from_retained_queues_says_how_to_replace_them() {
+    let mut world = World::new("retained").await;
+    world.start();
+    world.create_ready("orders", json!({"source": {"ownership": "Shared"}})).await;
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+
+    world.create(world.manifest("orders", json!({}))).await;
+
+    let text = message(&world.until_reason("orders", "NotSupportedYet").await, "Ready");
+    assert!(text.contains("an earlier pipeline with its name") && text.contains("DeleteIfEmpty"), "{text}");
+    world.edit("orders", json!({"source": {"ownership": "Shared"}, "deletionPolicy": "DeleteIfEmpty"})).await;
+    world.ready("orders").await;
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+    world.create_ready("orders", json!({})).await;
+    world.leave().await;
+}
+
+#[tokio::test]
 async fn drift_is_repaired_while_an_edit_is_blocked() {
     let mut world = World::new("waiting").await;
     world.start();

@@ -10,7 +10,7 @@ use redrive_topology::drift;
 use redrive_topology::external::has_other_senders;
 use redrive_topology::observed::{Observed, Totals};
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::{BlockedBy, Plan, PlannedStep, Step};
+use redrive_topology::plan::{Blocked, BlockedBy, Plan, PlannedStep, Step};
 use redrive_topology::queue_troubles::{QueueTrouble, troubles_with_nodes};
 use redrive_topology::read_safety::ReadVhost;
 use redrive_topology::retired_queues::{self, RetiredQueue};
@@ -171,6 +171,19 @@ async fn why_not_yet(work_queue: &str, observation: &Observation) -> Option<Stri
     }
 }
 
+/// A new pipeline inherits the queues that a deleted one of its name has retained, so its first spec can be an edit.
+fn explain_first_refusal(pipeline: &PreparedPipeline, mut blocked: Vec<Blocked>) -> Vec<Blocked> {
+    let is_new = pipeline.object.metadata.generation == Some(1) && !pipeline.settled;
+    if let Some(refusal) = blocked.iter_mut().find(|blocked| is_new && blocked.by.refuses_edit()) {
+        refusal.why.push_str(
+            ". This new pipeline counts as an edit, because the queues of an earlier pipeline with its name still \
+             exist. To replace them, revert the edit and set spec.deletionPolicy to DeleteIfEmpty. When the \
+             pipeline is Ready, delete it, and apply your spec again",
+        );
+    }
+    blocked
+}
+
 fn pipeline_state(
     pipeline: &PreparedPipeline,
     diff: &Diff,
@@ -183,7 +196,7 @@ fn pipeline_state(
     let troubles = troubles_with_nodes(&diff.desired, &diff.plan.draining, seen, &vhost.observed.outages);
     let drift = blocked_drift(diff, pipeline.settled, &troubles, &vhost.changes);
     let troubles = troubles.into_iter().map(|QueueTrouble { blocked, .. }| blocked);
-    let blocked = diff.plan.blocked.iter().cloned();
+    let blocked = explain_first_refusal(pipeline, diff.plan.blocked.clone()).into_iter();
     let is_external = pipeline.pipeline.spec.dead_letter.is_external;
     let retired_queues = retired_queues::list(diff, &vhost.observed);
     PipelineState {

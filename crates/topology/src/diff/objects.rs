@@ -133,7 +133,7 @@ impl DiffBuilder<'_> {
             generation: wanted.generation,
             role: Some(&wanted.role),
             advice: if wanted.role == QueuePurpose::Source {
-                advice(wanted, found, was_in_use)
+                advice(wanted, found, &mismatches, was_in_use)
             } else {
                 String::new()
             },
@@ -260,27 +260,36 @@ impl DiffBuilder<'_> {
 }
 
 /// The advice for a work queue that its application has declared with other settings.
-fn advice(wanted: &DesiredQueue, found: &ObservedQueue, was_in_use: bool) -> String {
+fn advice(
+    wanted: &DesiredQueue,
+    found: &ObservedQueue,
+    mismatches: &[SettingMismatch],
+    was_in_use: bool,
+) -> String {
     let queue = &wanted.queue;
     // If the queue was in use, another user has replaced it, and the spec is right.
-    if !was_in_use && queue.kind != found.kind && found.kind != QueueType::Stream {
-        if found.arguments.contains_key("x-dead-letter-exchange") {
-            return "; it has its own dead-letter exchange: `redrive import --external` prints a pipeline that keeps it".to_owned();
-        }
-        if shared_mismatches(&Queue { kind: found.kind, ..queue.clone() }, &Args::new(), found).is_empty() {
-            let ownership = if wanted.is_shared() { "" } else { ", and set source.ownership: Shared" };
-            if found.kind == QueueType::Classic {
-                return format!(
-                    "; to use this queue, leave out source.queue.type and any setting that needs a quorum queue{ownership}"
-                );
-            }
+    let is_new = !was_in_use && found.kind != QueueType::Stream;
+    let is_other_exchange = |mismatch: &SettingMismatch| {
+        mismatch.key == "x-dead-letter-exchange" && found.arguments.contains_key(&mismatch.key)
+    };
+    if is_new && mismatches.iter().any(is_other_exchange) {
+        return "; it has its own dead-letter exchange: `redrive import --external` prints a pipeline that keeps it".to_owned();
+    }
+    let with_its_type = Queue { kind: found.kind, ..queue.clone() };
+    if is_new && queue.kind != found.kind && shared_mismatches(&with_its_type, &Args::new(), found).is_empty()
+    {
+        let ownership = if wanted.is_shared() { "" } else { ", and set source.ownership: Shared" };
+        if found.kind == QueueType::Classic {
             return format!(
-                "; to use this queue, set source.queue.type: {}{ownership}. The type is immutable, so if the \
-                 RetryPipeline exists, delete it and apply it again. With deletionPolicy Retain (the default), all \
-                 queues and messages are kept",
-                found.kind
+                "; to use this queue, leave out source.queue.type and any setting that needs a quorum queue{ownership}"
             );
         }
+        return format!(
+            "; to use this queue, set source.queue.type: {}{ownership}. The type is immutable, so if the \
+             RetryPipeline exists, delete it and apply it again. With deletionPolicy Retain (the default), all \
+             queues and messages are kept",
+            found.kind
+        );
     }
     if queue.kind == QueueType::Quorum && found.kind == QueueType::Classic {
         return "; an application that names no x-queue-type gets the vhost's default: let it name x-queue-type: \

@@ -5,6 +5,7 @@ use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ConnectionProperties};
 use serde_json::{Value, json};
 
+use crate::support::amqp::Wire;
 use crate::support::eventually;
 use crate::support::scene::Scene;
 use crate::support::world::{World, describe, inventory, message};
@@ -34,16 +35,11 @@ async fn declare(world: &World) {
 /// Asserts that a message that fails three times is retried twice and then reaches the DLQ.
 async fn assert_retries(world: &World) {
     world.broker.fill(&world.vhost, QUEUE, 1).await;
-    let get = ["queues", world.vhost.as_str(), QUEUE, "get"];
-    let reject = json!({"count": 1, "ackmode": "reject_requeue_false", "encoding": "auto"});
-    for attempt in 0..3 {
-        eventually(&format!("attempt {attempt}"), async || {
-            let got = world.broker.post(&get, reject.clone()).await;
-            if got.as_array().unwrap().is_empty() { Err("none".to_owned()) } else { Ok(()) }
-        })
-        .await;
-    }
+    // The management API can lose a rejection if a classic queue is on another node.
+    let consumer = Wire::open(world).await.fail(QUEUE).await;
     world.until_messages(&[("orders.queue.dlq", 1), (QUEUE, 0)]).await;
+    assert_eq!(consumer.rejected(), 3);
+    consumer.stop().await;
 }
 
 async fn both_declare(version: &str) {

@@ -150,21 +150,6 @@ pub(super) fn count(number: f64) -> String {
     text
 }
 
-/// Formats milliseconds with every non-zero unit, such as `12m35s`.
-pub(super) fn span(milliseconds: i64) -> String {
-    const UNITS: [(i64, &str); 5] =
-        [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1_000, "s"), (1, "ms")];
-    let mut rest = milliseconds;
-    let mut text = String::new();
-    for (size, unit) in UNITS {
-        if rest >= size {
-            text.push_str(&format!("{}{unit}", rest / size));
-            rest %= size;
-        }
-    }
-    if text.is_empty() { "0s".to_owned() } else { text }
-}
-
 /// A whole [`count`].
 pub(in crate::cli) fn number(whole: i64) -> String {
     #[expect(clippy::cast_precision_loss, reason = "no queue holds 2^53 messages")]
@@ -217,13 +202,10 @@ mod tests {
     }
 
     #[test]
-    fn bytes_counts_and_durations_are_formatted_compactly() {
+    fn bytes_and_counts_are_formatted_compactly() {
         assert_eq!(bytes(0.0), "0 B");
         assert_eq!(bytes(1536.0), "1.5 KiB");
         assert_eq!(count(1_234_567.2), "1,234,568");
         assert_eq!(count(999.0), "999");
-        assert_eq!(span(755_000), "12m35s");
-        assert_eq!(span(0), "0s");
-        assert_eq!(span(86_400_500), "1d500ms");
     }
 }

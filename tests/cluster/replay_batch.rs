@@ -150,9 +150,9 @@ async fn ordinary_replay_asks_once() {
     world.leave().await;
 }
 
-/// Five messages need two hours, because each is followed by a pause.
+/// Five messages need two hours, because of the four pauses between them.
 #[rstest]
-#[case::confirmed("", Some("5h"))]
+#[case::confirmed("", Some("4h"))]
 #[case::script(" --yes", None)]
 #[tokio::test]
 async fn slow_replay_gets_a_longer_deadline_only_if_a_user_confirms_it(

@@ -144,6 +144,22 @@ pub fn duration(milliseconds: i64) -> String {
         .map_or_else(|| format!("{milliseconds}ms"), |(size, unit)| format!("{}{unit}", milliseconds / size))
 }
 
+/// Formats milliseconds with every non-zero unit, such as `12m35s`.
+#[must_use]
+pub fn span(milliseconds: i64) -> String {
+    const UNITS: [(i64, &str); 5] =
+        [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1_000, "s"), (1, "ms")];
+    let mut rest = milliseconds;
+    let mut text = String::new();
+    for (size, unit) in UNITS {
+        if rest >= size {
+            text.push_str(&format!("{}{unit}", rest / size));
+            rest %= size;
+        }
+    }
+    if text.is_empty() { "0s".to_owned() } else { text }
+}
+
 /// The exclusive queue that a replay, a plan or an inspection holds while it reads a queue of the same vhost.
 #[must_use]
 pub fn replay_lock(queue: &str) -> String {
@@ -224,6 +240,13 @@ pub fn counted(count: impl ToString, noun: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn span_has_every_unit_that_is_not_zero() {
+        assert_eq!(span(755_000), "12m35s");
+        assert_eq!(span(0), "0s");
+        assert_eq!(span(86_400_500), "1d500ms");
+    }
 
     #[test]
     fn generation_suffix_round_trips() {

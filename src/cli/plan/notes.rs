@@ -5,6 +5,7 @@ mod risks;
 
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, Desired, delivery_limit};
 use redrive_topology::model::QueueType;
+use redrive_topology::names::span;
 use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::plan::Plan;
@@ -13,7 +14,6 @@ use redrive_topology::validate::Pipeline;
 use redrive_topology::warnings::SpecWarning;
 use serde::Serialize;
 
-use crate::cli::units::span;
 use crate::resources::RetryPipelineSpec;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

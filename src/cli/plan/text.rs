@@ -3,13 +3,14 @@
 use std::fmt::Write as _;
 
 use redrive_topology::model::Queue;
+use redrive_topology::names::span;
 
 use super::cost::Cost;
 use super::notes::{Level, Note};
 use super::report::{PlanReport, PlannedPipeline};
 use crate::cli::capacity::Capacity;
 use crate::cli::table::table;
-use crate::cli::units::{bytes, count, span};
+use crate::cli::units::{bytes, count};
 
 /// The line width of wrapped text, in columns.
 const WIDTH: usize = 96;

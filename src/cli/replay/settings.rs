@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use redrive_replay::settings::{RunGuard, RunPace};
 use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_topology::names;
 
 use crate::brokers::interface::Capabilities;
-use crate::cli::units;
 use crate::resources::{
     AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
 };
@@ -212,5 +212,5 @@ fn messages(spec: &DlqReplaySpec, capabilities: Capabilities) -> Vec<String> {
 }
 
 fn span(time: Duration) -> String {
-    units::span(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
+    names::span(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
 }

@@ -27,7 +27,7 @@ pub(super) enum TextLength {
     Whole,
     /// Keeps all counts on lines of their own, which scripts read.
     Short,
-    /// For a terminal. It repeats nothing that the user has typed.
+    /// For a terminal. It leaves out the selection and the pace that the user has typed.
     Brief,
 }
 
@@ -48,6 +48,10 @@ impl ReplayText {
             TextLength::Brief if is_ordinary(replay, plan) => brief_overview(replay, plan, capabilities),
             TextLength::Brief | TextLength::Short => text::overview(replay, plan, capabilities),
         };
+        // The command may have derived it.
+        if let Some(deadline) = replay.spec.deadline.filter(|_| self.length == TextLength::Brief) {
+            row(&mut out, "Deadline", &deadline.to_string());
+        }
         if self.lacks_start_time {
             row(&mut out, "Start time", "none (--newer-than): may repeat another tool's replays");
         }
@@ -181,6 +185,15 @@ mod tests {
             Completed: every selected message was moved
         "#]]
         .assert_eq(&(plan + &result));
+    }
+
+    #[test]
+    fn brief_plan_shows_a_derived_deadline() {
+        let brief = ReplayText { length: TextLength::Brief, ..ReplayText::default() };
+        let mut replay = finished_replay();
+        replay.spec.extend_deadline(std::time::Duration::from_secs(4_000));
+        let plan = brief.plan(&replay, replay.plan().unwrap(), Capabilities::RABBITMQ);
+        assert!(plan.contains("Deadline      3h"), "{plan}");
     }
 
     #[test]

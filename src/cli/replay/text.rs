@@ -12,6 +12,7 @@ use redrive_replay::cause::row::CauseRow;
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::names;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
 
@@ -25,7 +26,6 @@ use crate::brokers::interface::Capabilities;
 use crate::cli::cause_cells::cause_table;
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
-use crate::cli::units;
 pub(in crate::cli) use crate::cli::units::number;
 use crate::resources::conditions::{ReplayReason, cut};
 use crate::resources::{
@@ -232,7 +232,7 @@ pub(super) fn duration_row(
     // With leased reads, the replay guard also reads the queue, and waits for a backlog of the target.
     let may_take_longer = replay.spec.is_adaptive() || capabilities.has_leased_reads;
     let (name, bound) = if may_take_longer { ("Takes", "at least ") } else { ("Takes about", "") };
-    row(out, name, &format!("{bound}{}", units::span(expected.as_millis())));
+    row(out, name, &format!("{bound}{}", names::span(expected.as_millis())));
 }
 
 fn plan_at(
@@ -287,7 +287,7 @@ fn plan_at(
 fn age(made: Timestamp, now: Timestamp) -> String {
     match now.duration_since(made).as_mins() {
         ..=0 => "under 1m".to_owned(),
-        minutes => format!("{}, made at {made}", units::span(minutes * 60_000)),
+        minutes => format!("{}, made at {made}", names::span(minutes * 60_000)),
     }
 }
 
@@ -479,7 +479,7 @@ pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress, wo
         let _ = write!(text, ", {}/s", clean(rate));
     }
     if let Some(eta) = progress.eta {
-        let _ = write!(text, ", {} left", units::span(eta.as_millis()));
+        let _ = write!(text, ", {} left", names::span(eta.as_millis()));
     }
     text
 }
@@ -511,7 +511,7 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: 
     }
     if let Some(started) = &ended.started {
         let took = ended.finished.0.duration_since(started.0).as_millis();
-        row(&mut out, "Took", &units::span(i64::try_from(took).unwrap_or(i64::MAX)));
+        row(&mut out, "Took", &names::span(i64::try_from(took).unwrap_or(i64::MAX)));
     }
     out
 }

@@ -221,7 +221,7 @@ async fn render(
             }
             @if let Some(flags) = flags { div {
                 h2.label { "Command with the same filter" }
-                (command(&format!("redrive replay {}{}{}{to}{flags} --rate {}{adaptive} --watch -j JUSTIFICATION", queue.name, console.flags(&queue.scope), from_flag(&filter.from), form.rate)))
+                (command(&format!("redrive replay {}{}{}{to}{flags} --rate {}{adaptive} -j JUSTIFICATION", queue.name, console.flags(&queue.scope), from_flag(&filter.from), form.rate)))
             } }
         } }
     };

@@ -6,6 +6,7 @@ use redrive_replay::edit::EditRecord;
 use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
 use redrive_topology::finding_code::FindingCode;
+use redrive_topology::names::span;
 use serde_json::{Value, json};
 
 use super::parts::{ago, command, counted, date, facts, figure, number, plain_text, seconds, split_words};
@@ -17,8 +18,8 @@ use crate::brokers::interface::Capabilities;
 use crate::console::error::PageError;
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{
-    AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary, Selection, Severity,
-    Time,
+    AdmittedBy, DEFAULT_DEADLINE, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary,
+    Selection, Severity, Time,
 };
 
 /// The maximum number of audit records on the page.
@@ -166,7 +167,7 @@ fn figures_of_progress(
         @if progress.quarantined > 0 { (figure("Quarantined", number(progress.quarantined))) }
         (figure(&format!("Could not {}", operation.verb(words)), number(progress.failed + progress.skipped)))
         (figure("Per second", progress.rate.clone().unwrap_or_else(unknown)))
-        (figure("Time left", progress.eta.map_or_else(unknown, |eta| eta.to_string())))
+        (figure("Time left", progress.eta.map_or_else(unknown, |eta| span(eta.as_millis()))))
     } }
 }
 
@@ -199,6 +200,7 @@ pub(super) fn request(replay: &DlqReplay, words: BrokerWords) -> Markup {
         "suspend",
         "cancel",
         "planExpiresAfter",
+        "deadline",
     ];
     others
         .as_object_mut()
@@ -258,7 +260,8 @@ pub(super) fn plan(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
-                ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() || capabilities.has_leased_reads { "at least " } @else { "about " } (duration) })),
+                ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() || capabilities.has_leased_reads { "at least " } @else { "about " } (span(duration.as_millis())) })),
+                ("Deadline", Some(html! { (replay.spec.deadline.unwrap_or(DEFAULT_DEADLINE)) " after the first " (words.message) })),
                 ("Hash", Some(html! { code title=(plan.hash) { (truncate(&plan.hash, 12)) } })),
             ]))
             @for finding in &plan.findings {

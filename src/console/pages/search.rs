@@ -375,7 +375,7 @@ impl QueueSearch {
                 @let from = self.filter.from.as_str();
                 @let export_from = from.split_once(':').map_or_else(|| format!(" --{from}"), |(flag, category)| format!(" --{flag} {}", shell_word(category)));
                 details { summary { "Commands" }
-                    (command(&format!("redrive replay {pipeline}{}{}{flags}{adaptive} --watch -j JUSTIFICATION", self.flags, from_flag(from))))
+                    (command(&format!("redrive replay {pipeline}{}{}{flags}{adaptive} -j JUSTIFICATION", self.flags, from_flag(from))))
                     (command(&format!("redrive export {pipeline}{}{}{flags}", self.flags, if from.is_empty() { "" } else { &export_from })))
                 }
             }

@@ -37,7 +37,7 @@ const DEFAULT_SCAN: i64 = 1_000_000;
 const DEFAULT_REPLAYS: i32 = 3;
 
 /// The default of `deadline`, counted from the first message.
-pub(super) const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
+pub(crate) const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
 
 /// The resource that a run belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,12 +2,12 @@
 
 use redrive_replay::settings::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
 use redrive_topology::diff::has_paused_retries;
+use redrive_topology::names::span;
 use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
 use super::{NoteContext, Notes};
-use crate::cli::units::span;
 use crate::resources::{BreakerMode, Duration, Recovery, RetryMode};
 
 impl Notes<'_> {

@@ -2,14 +2,13 @@
 
 use redrive_topology::diff::{at_most_once_queues, default_type_advice};
 use redrive_topology::model::QueueType;
-use redrive_topology::names;
+use redrive_topology::names::{self, span};
 use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::Observed;
 use redrive_topology::plan::Step;
 use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
 
 use super::{Level, Note, NoteContext, Notes};
-use crate::cli::units::span;
 use crate::resources::DriftPolicy;
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.

@@ -137,6 +137,7 @@ async fn kills_lose_nothing(version: &str, purpose: &str, messages: usize, victi
     );
     assert!(copies.doubled() + originals <= possible, "{originals} are left: {outcome}");
     assert!(copies.doubled() <= WINDOW * victims.len(), "{outcome}");
+    assert!(possible <= WINDOW * victims.len() + originals, "{originals} are left: {outcome}");
     copies.assert_alike();
     let Stage { world, trio: _trio, .. } = stage;
     world.leave().await;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use serde_json::{Value, json};
 
+use crate::support::amqp::{Wire, numbered};
 use crate::support::proxy::{Action, Request};
 use crate::support::world::World;
 
@@ -19,19 +20,19 @@ async fn crowd(purpose: &str) -> World {
     let mut world = World::new(purpose).await;
     world.settings.poll_interval = NO_POLL;
     world.start();
-    let spec = json!({"retry": {"mode": "None", "delays": null}});
-    let names = (1..MANY).map(|number| format!("crowd-{number}")).chain(["orders".to_owned()]);
-    let ready = names.map(|name| {
-        let (world, spec) = (&world, spec.clone());
-        async move { world.create_ready(&name, spec).await }
-    });
-    join_all(ready).await;
+    let names =
+        Vec::from_iter((1..MANY).map(|number| format!("crowd-{number}")).chain(["orders".to_owned()]));
+    join_all(names.iter().map(|name| world.create_ready(name, without_retries()))).await;
     world.proxy.forget();
     world
 }
 
-fn one_more_binding() -> Value {
-    let binding = |key: &str| json!({"exchange": "orders.exchange", "routingKey": key});
+fn without_retries() -> Value {
+    json!({"retry": {"mode": "None", "delays": null}})
+}
+
+fn one_more_binding(pipeline: &str) -> Value {
+    let binding = |key: &str| json!({"exchange": format!("{pipeline}.exchange"), "routingKey": key});
     json!({"source": {"bindings": [binding("created"), binding("changed")]}})
 }
 
@@ -49,15 +50,37 @@ fn reads_all(request: &Request, vhost: &str) -> bool {
 #[tokio::test]
 async fn one_edit_reads_the_objects_of_its_own_pipeline() {
     let world = crowd("few").await;
-    world.edit("orders", one_more_binding()).await;
-    world.ready("orders").await;
+    Wire::open(&world).await.publish("", "orders.queue.dlq", numbered(0..2)).await;
+    world.until_messages(&[("orders.queue", 0), ("orders.queue.dlq", 2)]).await;
+    world.create_ready("leaving", json!({"deletionPolicy": "Delete"})).await;
+    world.delete("leaving").await;
+    world.until_gone("leaving").await;
+    let seen = world.proxy.seen();
+    assert!(seen.iter().any(|request| reads_all(request, &world.vhost)), "a deletion reads the whole vhost");
+    world.proxy.forget();
+
+    world.edit("orders", one_more_binding("orders")).await;
+    let status = world.ready("orders").await.status.unwrap();
     assert!(world.broker.contents(&world.vhost).await.contains(&BOUND.to_owned()));
     let seen = world.proxy.seen();
-    assert!(!seen.iter().any(|request| reads_all(request, &world.vhost)), "{seen:#?}");
-    // Only the list has the totals of quorum queues on every node.
-    assert_eq!(seen.iter().filter(|request| lists_queues(request, &world.vhost)).count(), 1, "{seen:#?}");
+    assert!(!seen.iter().any(|request| lists_queues(request, &world.vhost)), "{seen:#?}");
     assert!(!seen.iter().any(|request| request.path.contains("crowd")), "{seen:#?}");
     assert_eq!(world.proxy.writes().len(), 1, "{:#?}", world.proxy.writes());
+    let dlq = status.queues.iter().find(|queue| queue.name == "orders.queue.dlq").unwrap();
+    assert_eq!(dlq.messages, Some(2));
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn edit_lists_the_totals_of_queues_that_the_last_whole_read_has_not_seen() {
+    let world = crowd("young").await;
+    world.create_ready("young", without_retries()).await;
+    world.proxy.forget();
+    world.edit("young", one_more_binding("young")).await;
+    world.ready("young").await;
+    let seen = world.proxy.seen();
+    assert!(!seen.iter().any(|request| reads_all(request, &world.vhost)), "{seen:#?}");
+    assert_eq!(seen.iter().filter(|request| lists_queues(request, &world.vhost)).count(), 1, "{seen:#?}");
     world.leave().await;
 }
 
@@ -69,7 +92,7 @@ async fn failed_single_object_read_falls_back_to_a_full_read() {
         true => Action::Answer(500, "Content-Type: text/plain", ""),
         false => Action::Pass,
     });
-    world.edit("orders", one_more_binding()).await;
+    world.edit("orders", one_more_binding("orders")).await;
     world.ready("orders").await;
     assert!(world.broker.contents(&world.vhost).await.contains(&BOUND.to_owned()));
     let seen = world.proxy.seen();

@@ -68,5 +68,6 @@ pub use meter::BrokerMeter;
 pub use objects::ObjectNames;
 pub use reading::{MessageSink, ReadingConnection};
 pub use topology_client::TopologyClient;
+pub(crate) use totals::EarlierTotals;
 pub use vhost_consumers::VhostConsumers;
 pub use write::{Declared, Removed};

@@ -12,6 +12,7 @@ use super::lenient::{Lenient, Row};
 use super::management::{IN_FLIGHT, Management};
 use super::path;
 use super::snapshot::{EXCHANGES, QUEUES};
+use super::totals::EarlierTotals;
 use super::wire::{BindingRow, ExchangeRow, QueueRow};
 use crate::brokers::interface::BrokerError;
 
@@ -30,12 +31,22 @@ impl Management {
     /// Reads these objects and all policies of a vhost. The result omits all other objects, so it can't prove that
     /// nothing else routes to one of these.
     ///
-    /// A request for each object, and one more for the bindings of each that
-    /// exists, and one list for the totals of quorum queues; for more than a few pipelines [`Management::snapshot`] is cheaper.
+    /// It takes a request for each object, one for the bindings of each existing object, and one list for the totals of
+    /// quorum queues. For more than a few pipelines, [`Management::snapshot`] is cheaper.
     ///
     /// # Errors
     /// As [`Management::snapshot`].
     pub async fn read_objects(&self, vhost: &str, names: &ObjectNames) -> Result<Observed, BrokerError> {
+        self.read_objects_with_totals(vhost, names, &EarlierTotals::default()).await
+    }
+
+    /// Like [`Management::read_objects`], but saves the list for quorum queues that have earlier totals.
+    pub(crate) async fn read_objects_with_totals(
+        &self,
+        vhost: &str,
+        names: &ObjectNames,
+        earlier: &EarlierTotals,
+    ) -> Result<Observed, BrokerError> {
         // The policies first: they distinguish a missing vhost from missing objects.
         let lists = futures::try_join!(self.policies("policies", vhost), self.operator_policies(vhost));
         let (policies, operator_policies) = self.explained(vhost, lists).await?;
@@ -44,7 +55,7 @@ impl Management {
         observed.policies = policies;
         observed.operator_policies = operator_policies;
         let (queues, exchanges) = futures::try_join!(
-            self.queue_rows(vhost, &names.queues),
+            self.queue_rows(vhost, &names.queues, earlier),
             self.each("exchanges", EXCHANGES, vhost, &names.exchanges, ExchangeRow::into_exchange),
         )?;
         queues.into_iter().for_each(|row: QueueRow| row.add_to(&mut observed));
@@ -67,17 +78,24 @@ impl Management {
         queues: &BTreeSet<String>,
         observed: &mut Observed,
     ) -> Result<(), BrokerError> {
-        let rows = self.queue_rows(vhost, queues).await?;
+        let rows = self.queue_rows(vhost, queues, &EarlierTotals::default()).await?;
         rows.into_iter().for_each(|row: QueueRow| row.add_to(observed));
         Ok(())
     }
 
-    async fn queue_rows(&self, vhost: &str, names: &BTreeSet<String>) -> Result<Vec<QueueRow>, BrokerError> {
+    async fn queue_rows(
+        &self,
+        vhost: &str,
+        names: &BTreeSet<String>,
+        earlier: &EarlierTotals,
+    ) -> Result<Vec<QueueRow>, BrokerError> {
         let mut rows = match self.each("queues", QUEUES, vhost, names, Some).await {
             Ok(rows) => rows,
             Err(error) => return Err(self.explain_failure(vhost, names, error).await),
         };
+        let counted: Vec<_> = rows.extract_if(.., |row| earlier.apply_to(row)).collect();
         self.correct_totals(vhost, &mut rows).await?;
+        rows.extend(counted);
         Ok(rows)
     }
 

@@ -10,7 +10,7 @@ use redrive_topology::observed::Observed;
 use rstest::rstest;
 
 use super::replay::ReplayedQueue;
-use super::{Endpoint, Management, ObjectNames, Overview, amqp};
+use super::{EarlierTotals, Endpoint, Management, ObjectNames, Overview, amqp};
 use crate::brokers::interface::BrokerError;
 use crate::internal_tests::rabbitmq::support::{Version, guard};
 use crate::internal_tests::rabbitmq::three_nodes::{ACKNOWLEDGED, PUBLISHED, QUEUES, QUORUM, ThreeNodes};
@@ -65,6 +65,7 @@ async fn read_vhost(client: &Management, vhost: &str) -> Result<Answers, BrokerE
         objects(&snapshot),
         objects(&completed),
         objects(&client.read_objects(vhost, &names).await?),
+        objects(&client.read_objects_with_totals(vhost, &names, &EarlierTotals::of(&snapshot)).await?),
         client.vhost_exists(vhost).await?,
         client.explain_missing(vhost).await?,
         client.default_queue_type(vhost).await?,

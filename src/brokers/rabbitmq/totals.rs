@@ -6,12 +6,39 @@
 
 use std::collections::HashMap;
 
+use redrive_topology::model::QueueType;
+use redrive_topology::observed::{Observed, Totals};
 use tokio::time::Instant;
 
 use super::management::Management;
 use super::totals_list::{TOTALS, TotalsList};
 use super::wire::QueueRow;
 use crate::brokers::interface::BrokerError;
+
+/// The totals of the available quorum queues in an earlier read of the whole vhost. They are good enough for a status,
+/// but prove nothing about a queue's present messages.
+#[derive(Debug, Default)]
+pub(crate) struct EarlierTotals(HashMap<String, Totals>);
+
+impl EarlierTotals {
+    pub(crate) fn of(vhost: &Observed) -> Self {
+        let queues = vhost.queues.iter();
+        let counted = queues
+            .filter(|(name, queue)| queue.kind == QueueType::Quorum && !vhost.unavailable.contains(*name));
+        Self(counted.map(|(name, queue)| (name.clone(), queue.totals)).collect())
+    }
+
+    /// Gives the row of a single read its queue's earlier totals. Returns whether it did.
+    pub(super) fn apply_to(&self, row: &mut QueueRow) -> bool {
+        match row.name.as_ref().and_then(|name| self.0.get(name)) {
+            Some(totals) if row.is_available() && row.needs_listed_totals() => {
+                row.set_totals(*totals);
+                true
+            }
+            _ => false,
+        }
+    }
+}
 
 impl Management {
     /// Corrects the totals of rows from single reads, from a list that is requested after this call has begun. The

@@ -94,8 +94,11 @@ impl QueueRow {
         if let Some(listed) = listed {
             self.state.clone_from(&listed.state);
         }
-        Totals { messages: self.messages, ready: self.ready, unacknowledged: self.unacknowledged } =
-            listed.map(Self::totals).unwrap_or_default();
+        self.set_totals(listed.map(Self::totals).unwrap_or_default());
+    }
+
+    pub(super) fn set_totals(&mut self, totals: Totals) {
+        Totals { messages: self.messages, ready: self.ready, unacknowledged: self.unacknowledged } = totals;
     }
 
     /// Adds a queue from a list with totals. A quorum queue without totals has no leader, even if its

@@ -3,7 +3,8 @@
 //! Reading a vhost of a thousand pipelines costs its broker about a second. If only one or two have changed, their own
 //! objects are read one by one instead. That is enough to declare, to bind and to write policies. For decisions that
 //! depend on the rest of the vhost (removals, adoptions, other owners of an object) the reconciliation requests the
-//! whole vhost.
+//! whole vhost. Counting the messages of a quorum queue would take the list of all queues, so a read of single objects
+//! reuses the totals of the last whole read.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +16,7 @@ use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
 use super::{SharedByWorkers, VhostError};
 use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::ObjectNames;
+use crate::brokers::rabbitmq::{EarlierTotals, ObjectNames};
 
 /// The maximum number of pipelines whose objects are read one by one. One pipeline takes the broker about a quarter of
 /// the time of its whole vhost, whatever the size.
@@ -77,17 +78,17 @@ impl VhostWorker {
         if let Some(names) = self.own_objects(requests, &broker.facts) {
             // These errors fall back to reading the whole vhost. That read determines whether the vhost was deleted,
             // and lists queues that can't be read individually, such as a classic queue whose node is down.
-            match self.management.read_objects(&self.key.vhost, &names).await {
+            match self.management.read_objects_with_totals(&self.key.vhost, &names, &self.totals).await {
                 Err(BrokerError::VhostNotFound { .. } | BrokerError::ServerError { .. }) => {}
                 Err(error) if error.is_node_down() => {}
-                observed => return Ok(self.state(broker, observed?, Some(names), began)),
+                observed => return Ok(self.finish_read(broker, observed?, Some(names), began)),
             }
         }
         if self.activity.is_new() {
             return self.read_vhost().await;
         }
         let observed = self.management.snapshot(&self.key.vhost).await?;
-        Ok(self.state(broker, observed, None, began))
+        Ok(self.finish_read(broker, observed, None, began))
     }
 
     /// Reads the whole vhost, and the activity of its queues.
@@ -98,16 +99,20 @@ impl VhostWorker {
         let (observed, activity) = futures::join!(snapshot, self.read_activity());
         let observed = observed?;
         self.update_activity(&observed, activity).await;
-        Ok(self.state(broker, observed, None, began))
+        Ok(self.finish_read(broker, observed, None, began))
     }
 
-    fn state(
-        &self,
+    /// Completes a read, and keeps the totals of a whole vhost for later reads of single objects.
+    fn finish_read(
+        &mut self,
         broker: KnownBroker,
         observed: Observed,
         only: Option<ObjectNames>,
         read: Instant,
     ) -> VhostState {
+        if only.is_none() {
+            self.totals = EarlierTotals::of(&observed);
+        }
         VhostState {
             policies: PolicyIndex::of(&observed),
             broker,

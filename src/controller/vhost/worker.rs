@@ -15,7 +15,7 @@ use super::proof::Proofs;
 use super::queue_activity::ActivityWatch;
 use super::state::KnownBroker;
 use super::{SharedByWorkers, VhostWorkerContext, WorkerKey};
-use crate::brokers::rabbitmq::{Endpoint, Management};
+use crate::brokers::rabbitmq::{EarlierTotals, Endpoint, Management};
 use crate::controller::backoff::jittered;
 use crate::controller::broker_budget::BrokerBudget;
 use crate::controller::broker_events::{ChangeFeed, ChangedPipelines};
@@ -38,6 +38,8 @@ pub(super) struct VhostWorker {
     pub(super) broker: Option<KnownBroker>,
     pub(super) proofs: Proofs,
     pub(super) activity: ActivityWatch,
+    /// The totals in the last read of the whole vhost.
+    pub(super) totals: EarlierTotals,
     pub(super) moves: Moves,
     pub(super) changes: Arc<ChangeFeed>,
     /// The triggered pipelines that have not sent a request yet, by UID.
@@ -69,6 +71,7 @@ impl VhostWorker {
             broker: None,
             proofs,
             activity: ActivityWatch::default(),
+            totals: EarlierTotals::default(),
             moves,
             changes,
             triggered: HashSet::new(),

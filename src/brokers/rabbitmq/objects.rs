@@ -40,7 +40,7 @@ impl Management {
         self.read_objects_with_totals(vhost, names, &EarlierTotals::default()).await
     }
 
-    /// Like [`Management::read_objects`], but saves the list for quorum queues that have earlier totals.
+    /// Like [`Management::read_objects`], but requests no list for quorum queues that have earlier totals.
     pub(crate) async fn read_objects_with_totals(
         &self,
         vhost: &str,

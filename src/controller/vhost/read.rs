@@ -1,6 +1,6 @@
 //! Reads a whole vhost or only the objects of a few pipelines, and checks which broker answers.
 //!
-//! Reading a vhost of a thousand pipelines costs its broker about a second. If only one or two have changed, their own
+//! Reading a vhost of a thousand pipelines costs its broker several seconds. If only one or two have changed, their own
 //! objects are read one by one instead. That is enough to declare, to bind and to write policies. For decisions that
 //! depend on the rest of the vhost (removals, adoptions, other owners of an object) the reconciliation requests the
 //! whole vhost. Counting the messages of a quorum queue would take the list of all queues, so a read of single objects

@@ -45,7 +45,14 @@ async def main():
     async def handle(body: bytes, message: RabbitMessage) -> None:
         nonlocal left
         retries = (message.headers or {}).get("x-rabbitkit-retry-count", 0)
-        say(id=message.message_id, retries=int(retries), body=body.decode(), at=time.time())
+        deaths = (message.headers or {}).get("x-death")
+        say(
+            id=message.message_id,
+            retries=int(retries),
+            expired_in=deaths[0]["queue"] if deaths else None,
+            body=body.decode(),
+            at=time.time(),
+        )
         left -= 1
         if left == 0:
             done.set()

@@ -111,7 +111,8 @@ impl VhostWorker {
         read: Instant,
     ) -> VhostState {
         if only.is_none() {
-            self.totals = EarlierTotals::of(&observed);
+            self.totals =
+                if self.is_large() { EarlierTotals::of(&observed) } else { EarlierTotals::default() };
         }
         VhostState {
             policies: PolicyIndex::of(&observed),
@@ -125,13 +126,18 @@ impl VhostWorker {
         }
     }
 
+    /// Whether the vhost has so many pipelines that reading single objects is faster than reading all.
+    fn is_large(&self) -> bool {
+        self.shared.count_members(&self.key) >= MANY
+    }
+
     /// The only objects to read, if those are enough for all requests.
     fn own_objects(&self, requests: &mut [ObserveRequest], facts: &BrokerFacts) -> Option<ObjectNames> {
         // A worker's first read is always of the whole vhost, because it initializes the queues' activity.
         if self.activity.is_new()
             || requests.len() > FEW
             || requests.iter().any(|request| request.reader.own_objects.is_none())
-            || self.shared.count_members(&self.key) < MANY
+            || !self.is_large()
         {
             return None;
         }

@@ -187,7 +187,7 @@ impl ConsoleReplay {
             let leaves_all = refusal == PlanRefusal::Empty && direct.may_have_messages;
             let words = source.capabilities().words;
             let advice = if leaves_all {
-                &format!(": the page of the {} shows their causes", words.queue)
+                &format!(": the page of the {} shows which {} it has", words.queue, words.messages)
             } else {
                 ""
             };

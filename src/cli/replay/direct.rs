@@ -294,7 +294,8 @@ async fn review_and_run(
             let refusal = refusal.describe(words);
             let may_be_settled = capabilities.has_ledger && warnings.is_empty();
             let scope = if may_be_settled { " that is not replayed or discarded already" } else { "" };
-            return Ok(untouched(&format!("{refusal}{scope}: `redrive inspect` shows their causes")));
+            let advice = format!("`redrive inspect` shows which {} the {} has", words.messages, words.queue);
+            return Ok(untouched(&format!("{refusal}{scope}: {advice}")));
         }
         _ => {}
     }

@@ -103,7 +103,7 @@ impl SelectionNotes {
             warn(
                 FindingCode::CauseNotFound,
                 format!(
-                    "some cause ids match no {message} that was read ({ids}): {}",
+                    "some cause ids match no {message} that was read, or only {messages} that were already replayed or discarded ({ids}): {}",
                     self.describe_causes()
                 ),
             );

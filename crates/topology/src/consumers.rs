@@ -174,6 +174,9 @@ struct QueueHistory {
     requeues: u32,
     /// Whether messages were redelivered too often while the consumers were unknown.
     has_burst: bool,
+    /// Whether the last observation counted new deliveries without acknowledgement. The broker collects the consumers
+    /// separately, so it may list the one that took them only at the next observation.
+    has_automatic_deliveries: bool,
     /// Consecutive observations of consumers that exit with unacknowledged messages.
     restarts: u32,
     /// Like `restarts`, including observations whose redeliveries could be retries.
@@ -280,6 +283,7 @@ impl QueueHistory {
             consumers: consumers.map(ids),
             requeues: 0,
             has_burst: false,
+            has_automatic_deliveries: queue.counts.without_acknowledgement > 0,
             restarts: 0,
             possible_restarts: 0,
             has_amqp10: false,
@@ -313,12 +317,15 @@ impl QueueHistory {
             || self.verdict().is_some()
             || self.possible_restarts > 0
             || self.has_burst
+            || self.has_automatic_deliveries
     }
 
     fn observe(&mut self, now: Duration, queue: &WorkQueue, consumers: Option<&[Consumer]>) {
         let before = std::mem::replace(&mut self.before, queue.clone());
         let known = std::mem::replace(&mut self.consumers, consumers.map(ids));
         let elapsed = now.saturating_sub(std::mem::replace(&mut self.at, now));
+        self.has_automatic_deliveries =
+            queue.counts.without_acknowledgement > before.counts.without_acknowledgement;
         if queue.counts.delivered < before.counts.delivered {
             // The broker has reset its statistics.
             return;

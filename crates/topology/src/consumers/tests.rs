@@ -200,6 +200,31 @@ fn automatic_acknowledgement_is_reported_immediately() {
     assert_eq!(mistakes(observed), [automatic, automatic, None]);
 }
 
+/// The broker collects the deliveries and the consumers separately.
+#[test]
+fn automatic_acknowledgement_is_reported_if_its_consumer_is_listed_after_its_deliveries() {
+    let idle = BTreeMap::from([(QUEUE.to_owned(), queue(&(0, 0, 0, 0, 0, 0, &[])))]);
+    let delivered = BTreeMap::from([(QUEUE.to_owned(), queue(&(20, 0, 0, 0, 0, 0, &["auto"])))]);
+    let observe = |history: &mut ConsumerHistory, seconds, listed: &[Consumer]| {
+        let consumers =
+            history.suspects(&delivered).into_iter().map(|name| (name, listed.to_vec())).collect();
+        history.observe(Duration::from_secs(seconds), &delivered, &consumers);
+    };
+    let mut known = ConsumerHistory::default();
+    known.observe(Duration::ZERO, &idle, &BTreeMap::new());
+    for mut history in [ConsumerHistory::default(), known] {
+        observe(&mut history, 15, &[]);
+        let mut without_consumer = history.clone();
+
+        observe(&mut history, 30, &[consumer("auto")]);
+        let automatic = ConsumerVerdict::Mistake(ConsumerMistake::AutoAcknowledging);
+        assert_eq!(history.verdicts().get(QUEUE), Some(&automatic));
+
+        observe(&mut without_consumer, 30, &[]);
+        assert!(without_consumer.suspects(&delivered).is_empty(), "the consumers are read only once more");
+    }
+}
+
 #[test]
 fn unsettled_messages_are_reported_after_a_delay_and_a_slow_handler_only_once() {
     let held: WorkQueueFigures = (10, 0, 10, 0, 0, 0, &["a"]);

@@ -103,8 +103,7 @@ def search(fetch: Fetch, text: str, matches: int) -> float:
     assert f"{MESSAGES:,} messages read" in page and "cover the first" not in page, "messages are missing"
     # The section "What happened" has its own gaps, about messages that have left the DLQ.
     about_dlq = re.sub(r'<section[^>]* id="stories".*?</section>', "", page, flags=re.DOTALL)
-    gap = re.search("Not searched.*?</p>", about_dlq)
-    assert not gap, f"parts of messages are missing: {gap[0]}"
+    assert "Not searched" not in about_dlq, "parts of messages are missing"
     assert f" of {matches:,}</span>" in page and f"<mark>{text}</mark>" in page, f"wrong result for {text}"
     return milliseconds
 

@@ -70,12 +70,11 @@ use std::time::Duration;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-pub(crate) use self::replay::text::plan as plan_text;
+#[cfg(test)]
+pub(crate) use self::replay::text::plan_with_causes;
 use crate::actions::control::ReplayAction;
 use crate::actions::error::ActionError;
 use crate::brokers::interface::BrokerError;
-#[doc(hidden)]
-pub use crate::released::cli::replay_plan_text;
 
 /// The binary name under which kubectl runs this as `kubectl redrive`.
 const PLUGIN: &str = "kubectl-redrive";

@@ -10,10 +10,11 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use redrive::broker::connection::EndpointParts;
-use redrive::broker::{AddressGuard, Endpoint, Management};
-use redrive::topology::model::{Binding, Destination};
-use redrive::topology::plan::{Plan, Step};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::connection::EndpointParts;
+use redrive::brokers::rabbitmq::{Endpoint, Management};
+use redrive_topology::model::{Binding, Destination};
+use redrive_topology::plan::{Plan, Step};
 use reqwest::{Client, Method, Url};
 use serde_json::{Value, json};
 

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive::api::RetryPipeline;
-use redrive::topology::diff::{ComparisonInput, diff};
-use redrive::topology::effective::PolicyIndex;
-use redrive::topology::observed::{BrokerFacts, Observed};
-use redrive::topology::ownership::Inventory;
-use redrive::topology::plan::Plan;
-use redrive::topology::spec::Identity;
-use redrive::topology::validate::validate;
+use redrive::resources::RetryPipeline;
+use redrive_topology::diff::{ComparisonInput, diff};
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::Plan;
+use redrive_topology::spec::Identity;
+use redrive_topology::validate::validate;
 use serde_json::{Value, json};
 
 use crate::Result;

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 
 use lab::Lab;
 use publish_proxy::PublishProxy;
-use redrive::replay::run::ReadResources;
+use redrive_replay::settings::ReadResources;
 use redrive_testkit::test_cluster;
 use reqwest::Url;
 use serde_json::{Value, json};

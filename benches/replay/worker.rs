@@ -8,8 +8,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, SystemTime};
 
 use kube::ResourceExt;
-use redrive::api::ReplayPlan;
-use redrive::api::conditions::ReplayReason;
+use redrive::resources::ReplayPlan;
+use redrive::resources::conditions::ReplayReason;
 use serde_json::Value;
 
 use crate::lab::{DLQ, Lab, WORK_QUEUE};

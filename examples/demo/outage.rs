@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
-use redrive::api::RetryPipeline;
+use redrive::resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::orders::{Order, Outcome};

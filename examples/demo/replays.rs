@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use kube::Client;
-use redrive::api::DlqReplay;
+use redrive::resources::DlqReplay;
 
 use crate::orders::{Order, Outcome, Report};
 use crate::redrive::{Output, Person, Redrive, summary};

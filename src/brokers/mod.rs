@@ -1,13 +1,13 @@
 //! The brokers: the [`interface`] that replays and commands use, and one implementation for each product.
 
-pub(crate) mod address_guard;
+pub mod address_guard;
 pub(crate) mod audit_address;
 #[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
 mod channel;
 #[cfg(any(feature = "kafka", feature = "nats"))]
 mod dial;
 pub(crate) mod endpoint;
-pub(crate) mod interface;
+pub mod interface;
 #[cfg(feature = "kafka")]
 pub(crate) mod kafka;
 pub(crate) mod kafka_options;
@@ -19,7 +19,7 @@ pub(crate) mod memory;
 pub(crate) mod nats;
 pub(crate) mod nats_url;
 mod polled_target;
-pub(crate) mod rabbitmq;
+pub mod rabbitmq;
 #[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
 mod session_tasks;
 #[cfg(feature = "sqs")]

@@ -9,7 +9,7 @@ pub const RELEASE: &str = "redrive.dev/release";
 /// replaces the former one.
 pub const ACCEPT_BROKER: &str = "redrive.dev/accept-broker";
 /// On a RetryPipeline: the JSON Pointer of the event in a wrapper whose error `frameworkHeaders` names.
-pub(crate) const PAYLOAD: &str = "redrive.dev/payload";
+pub const PAYLOAD: &str = "redrive.dev/payload";
 /// On a RetryPipeline: `CLUSTER/NAMESPACE/NAME` of the pipeline whose objects it takes over, once.
 pub const TAKE_OVER: &str = "redrive.dev/take-over";
 /// On a RetryPipeline: a new value makes the operator compare it with its broker immediately.
@@ -25,7 +25,7 @@ pub const OPERATOR_CONNECTION_URI: &str = "rabbitmq.com/operator-connection-uri"
 /// On a RabbitmqCluster: its AMQP address, if it is not that of its Service.
 pub const AMQP_URI: &str = "redrive.dev/amqp-uri";
 /// On a Secret: `"true"` lets the connection Secrets of its namespace name it in their key `credentialsSecret`.
-pub(crate) const BROKER_CREDENTIALS: &str = "redrive.dev/broker-credentials";
+pub const BROKER_CREDENTIALS: &str = "redrive.dev/broker-credentials";
 /// On a namespace: the weakest `replayPolicy` that its pipelines may have.
 pub const REPLAY_FLOOR: &str = "redrive.dev/replay-floor";
 /// On a DlqReplay that may have moved messages: its UID, and a hash of its name and spec. It is kept by

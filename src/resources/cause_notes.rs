@@ -33,7 +33,7 @@ pub(crate) struct CauseNoteSetSpec {
         length(max = MAX_NOTES),
         extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["cause"])
     )]
-    pub(crate) notes: Vec<CauseNote>,
+    pub notes: Vec<CauseNote>,
 }
 
 /// The note and the owner of one cause.
@@ -41,21 +41,21 @@ pub(crate) struct CauseNoteSetSpec {
 pub(crate) struct CauseNote {
     /// The id of the cause or variant, as `redrive inspect` shows it.
     #[schemars(length(max = 17), pattern("^[b-df-hj-np-tv-xz]{10}(-[b-df-hj-np-tv-xz]{6})?$"))]
-    pub(crate) cause: String,
+    pub cause: String,
     /// The name of the cause, such as its error type. It identifies the cause after its messages have left the queue.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = MAX_NOTE_SUMMARY))]
-    pub(crate) summary: String,
+    pub summary: String,
     /// The user or team that handles the cause, at most 100 characters. It is not verified.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = MAX_NOTE_OWNER))]
-    pub(crate) owner: String,
+    pub owner: String,
     /// Plain text, at most 2,000 characters.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = MAX_NOTE_TEXT))]
-    pub(crate) text: String,
+    pub text: String,
     /// When a console last saved the note.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
-    pub(crate) saved: Option<Time>,
+    pub saved: Option<Time>,
 }

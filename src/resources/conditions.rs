@@ -279,7 +279,7 @@ impl<'de> Deserialize<'de> for ReplayReason {
 }
 
 /// The maximum length of a condition's message, in bytes.
-pub(crate) const MAX_MESSAGE: usize = 1_024;
+pub const MAX_MESSAGE: usize = 1_024;
 
 /// Replaces a condition; its transition time moves only with its status.
 pub(crate) fn put(

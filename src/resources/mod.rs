@@ -31,12 +31,12 @@ pub use death_reason::DeathReason;
 pub use dlq_replay::*;
 pub use duration::Duration;
 pub use json_object::JsonObject;
-pub(crate) use k8s_openapi::ByteString;
+pub use k8s_openapi::ByteString;
 pub use operation::ReplayOperation;
 pub use pace::*;
 pub use retry_pipeline::*;
 pub(crate) use schema::union_rule;
-pub(crate) use selection::{MAX_SELECTED_FINGERPRINTS, OutdatedRecords, Selection};
+pub use selection::{MAX_SELECTED_FINGERPRINTS, OutdatedRecords, Selection};
 
 /// The API group of all resources.
 pub const GROUP: &str = "redrive.dev";

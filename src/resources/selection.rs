@@ -12,14 +12,14 @@ use super::death_reason::DeathReason;
 use super::{Duration, Time, rules, schema};
 
 /// The maximum number of fingerprints in a selection.
-pub(crate) const MAX_SELECTED_FINGERPRINTS: usize = 10_000;
+pub const MAX_SELECTED_FINGERPRINTS: usize = 10_000;
 
 /// Selects the messages to move: all given conditions must match. A condition without a value ends the replay as
 /// InvalidSpec.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = rules::select()), transform = schema::keep_nulls)]
-pub(crate) struct Selection {
+pub struct Selection {
     /// The id of the message's cause or variant, as `redrive inspect` shows it: any of these, at most 64.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
@@ -124,7 +124,7 @@ pub(crate) struct Selection {
 
 /// What a selection does with outdated records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) enum OutdatedRecords {
+pub enum OutdatedRecords {
     Include,
     Exclude,
     Only,

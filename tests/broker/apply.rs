@@ -1,6 +1,6 @@
 //! `redrive apply` and `redrive delete` on a broker that no operator manages.
 
-use redrive::topology::model::QueueType;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use crate::command::{self, Ended, feed};

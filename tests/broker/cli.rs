@@ -5,16 +5,17 @@ mod status;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive::api::RetryPipelineSpec;
-use redrive::broker::connection::EndpointParts;
-use redrive::broker::{AddressGuard, Endpoint, Management};
-use redrive::topology::diff::{self, ComparisonInput};
-use redrive::topology::effective::PolicyIndex;
-use redrive::topology::model::{Binding, Destination, Exchange, Queue, QueueType};
-use redrive::topology::ownership::Inventory;
-use redrive::topology::plan::Step;
-use redrive::topology::spec::Identity;
-use redrive::topology::validate;
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::connection::EndpointParts;
+use redrive::brokers::rabbitmq::{Endpoint, Management};
+use redrive::resources::RetryPipelineSpec;
+use redrive_topology::diff::{self, ComparisonInput};
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::model::{Binding, Destination, Exchange, Queue, QueueType};
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::Step;
+use redrive_topology::spec::Identity;
+use redrive_topology::validate;
 use reqwest::Url;
 use rstest::rstest;
 use serde_json::Value;
@@ -352,7 +353,7 @@ async fn markers_of_several_clusters_require_a_cluster_id(#[values("43", "40")] 
         uid: "u".to_owned(),
         previous_owners: Vec::new(),
     };
-    let marker = redrive::topology::ownership::marker(&west, Destination::Exchange("other".to_owned()));
+    let marker = redrive_topology::ownership::marker(&west, Destination::Exchange("other".to_owned()));
     vhost.management.bind(&vhost.name, &marker).await.unwrap();
     let ended = vhost.plan(&vhost.orders(), &[]);
     let why = "error: standard input, document 1: the broker has objects of shop/orders from several clusters: pass \

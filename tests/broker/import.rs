@@ -9,9 +9,9 @@ use std::process::Command;
 use lapin::options::{ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, ExchangeKind};
-use redrive::topology::import::QueueTraffic;
-use redrive::topology::model::{ApplyTo, QueueType};
-use redrive::topology::observed::Observed;
+use redrive_topology::import::QueueTraffic;
+use redrive_topology::model::{ApplyTo, QueueType};
+use redrive_topology::observed::Observed;
 use rstest::rstest;
 
 use crate::command;

@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 use lapin::BasicProperties;
 use lapin::options::{BasicGetOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::broker::convert;
-use redrive::broker::replay::lock;
-use redrive::replay::message::HeaderValue;
-use redrive::topology::model::QueueType::{self, Classic, Quorum};
+use redrive::brokers::rabbitmq::convert;
+use redrive::brokers::rabbitmq::replay::lock;
+use redrive_replay::message::HeaderValue;
+use redrive_topology::model::QueueType::{self, Classic, Quorum};
 
 use crate::command::{Ended, feed, redrive};
 use crate::read_safety::answer_on_terminal;

@@ -6,8 +6,8 @@ use kube::api::{Patch, PatchParams};
 use lapin::BasicProperties;
 use lapin::options::BasicRejectOptions;
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::api::DeadLetterSurvey;
 use redrive::ops::metrics::MetricsFormat;
+use redrive::resources::DeadLetterSurvey;
 use serde_json::{Value, json};
 
 use crate::inspect::{ids, inspect, run};

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use redrive::api::RetryPipeline;
 use redrive::controller::OperatorSettings;
+use redrive::resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::command::Ended;

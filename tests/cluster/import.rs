@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use redrive::api::RetryPipeline;
+use redrive::resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::clusters::CLUSTER;

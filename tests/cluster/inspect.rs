@@ -4,9 +4,10 @@ use std::process::Command;
 
 use kube::Api;
 use kube::api::{Patch, PatchParams, PostParams};
-use redrive::api::DlqReplay;
-use redrive::broker::replay::lock;
-use redrive::broker::{AddressGuard, amqp};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::amqp;
+use redrive::brokers::rabbitmq::replay::lock;
+use redrive::resources::DlqReplay;
 use serde_json::{Value, json};
 
 use crate::support::amqp::endpoint;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use redrive::api::RetryPipeline;
-use redrive::broker::AddressGuard;
-use redrive::broker::amqp::{connect, declared};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::amqp::{connect, declared};
+use redrive::resources::RetryPipeline;
 use redrive_testkit::full::size;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive::api::DlqReplay;
+use redrive::resources::DlqReplay;
 use serde_json::json;
 
 use crate::support::broker::Broker;

@@ -98,8 +98,9 @@ async fn surveys_use_no_more_deliveries_once_half_of_the_limit_is_used() {
     })
     .await;
     let wire = Wire::open(&world).await;
-    let message =
-        redrive::broker::convert::message(wire.deliveries(DLQ).await.next().await.unwrap().unwrap());
+    let message = redrive::brokers::rabbitmq::convert::message(
+        wire.deliveries(DLQ).await.next().await.unwrap().unwrap(),
+    );
     // The test's connection has used one delivery when it closed, and the first survey another.
     assert_eq!(message.properties.header("x-delivery-count").unwrap().as_count(), Some(602));
     world.leave().await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use kube::api::PostParams;
-use redrive::api::DlqReplay;
+use redrive::resources::DlqReplay;
 use serde_json::json;
 
 use crate::support::replays::{DLQ, SOURCE, moved, phase_of, text_of, verdict_of};
@@ -259,7 +259,8 @@ async fn replay_resumes_after_an_operator_restart() {
     world.replay("r", json!({"pace": {"messagesPerSecond": 2, "batch": 5}})).await;
     let before = world.until_replay("r", "has moved something", |replay| moved(replay) >= 5).await;
     world.stop().await;
-    let fence = |replay: &redrive::api::DlqReplay| replay.status.clone().unwrap().progress.unwrap().fence;
+    let fence =
+        |replay: &redrive::resources::DlqReplay| replay.status.clone().unwrap().progress.unwrap().fence;
     // Messages that arrive meanwhile are beyond the fence.
     world.broker.fill(&world.vhost, DLQ, 4).await;
     world.start();

@@ -5,7 +5,8 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
 use lapin::BasicProperties;
-use redrive::api::{DlqReplay, StayReason, StayedMessages};
+use redrive::resources::{DlqReplay, StayReason, StayedMessages};
+use redrive_topology::finding_code::FindingCode;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, id, numbered};
@@ -109,9 +110,12 @@ async fn plan_that_can_not_be_stored_gets_a_cut_off_unless_it_discards() {
     world.start();
     world.replay("r", json!({"suspend": true})).await;
     world.replay("discard", json!({"to": {"discard": {}}})).await;
-    assert!(world.until_phase("r", "Paused").await.finding("CutOff").is_some());
+    assert!(world.until_phase("r", "Paused").await.finding(FindingCode::CutOff).is_some());
     let discard = world.until_phase("discard", "AwaitingApproval").await;
-    assert!(discard.finding("PlanNotStored").is_some() && discard.finding("CutOff").is_none());
+    assert!(
+        discard.finding(FindingCode::PlanNotStored).is_some()
+            && discard.finding(FindingCode::CutOff).is_none()
+    );
     wire.publish("", DLQ, numbered(5..8)).await;
     world.edit_replay("r", json!({"suspend": false})).await;
     assert_eq!(moved(&world.until_phase("r", "Completed").await), 5);

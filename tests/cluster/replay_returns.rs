@@ -1,10 +1,11 @@
 //! After the last message a replay waits, and counts the moved messages that are dead letters again.
 
 use futures::StreamExt;
-use redrive::api::DlqReplay;
-use redrive::broker::amqp::connect;
-use redrive::broker::replay::lock;
-use redrive::broker::{AddressGuard, Endpoint};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::Endpoint;
+use redrive::brokers::rabbitmq::amqp::connect;
+use redrive::brokers::rabbitmq::replay::lock;
+use redrive::resources::DlqReplay;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, died_later, numbered};

@@ -1,6 +1,6 @@
 //! Selected = moved + stayed + disappeared, however a replay ends.
 
-use redrive::api::ReplaySummary;
+use redrive::resources::ReplaySummary;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, died_later};

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use redrive::api::RetryPipeline;
+use redrive::resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::amqp::{Wire, id, numbered};

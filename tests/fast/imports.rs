@@ -48,17 +48,10 @@ fn is_conditional(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| attribute.path().is_ident("cfg"))
 }
 
-/// Whether an item only keeps a released name.
-fn is_hidden(attributes: &[Attribute]) -> bool {
-    let mut lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
-    lists.any(|list| list.path.is_ident("doc") && list.tokens.to_string() == "hidden")
-}
-
 impl Visit<'_> for Paths {
     fn visit_item(&mut self, item: &Item) {
         match item {
-            Item::Mod(module) if is_conditional(&module.attrs) || is_hidden(&module.attrs) => {}
-            Item::Use(export) if is_hidden(&export.attrs) => {}
+            Item::Mod(module) if is_conditional(&module.attrs) => {}
             Item::Mod(module) if module.content.is_none() => self.children.push(module.ident.to_string()),
             item => visit::visit_item(self, item),
         }

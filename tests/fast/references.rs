@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use expect_test::expect_file;
-use redrive::api::crds;
+use redrive::resources::crds;
 use serde_json::Value;
 
 use crate::cli_help::{commands, complete_help};

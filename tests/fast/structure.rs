@@ -31,10 +31,6 @@ fn pure_sources() -> Vec<PathBuf> {
     files.concat()
 }
 
-fn is_released(path: &Path) -> bool {
-    path.ancestors().any(|folder| folder.ends_with("src/released"))
-}
-
 fn code_lines(path: &Path) -> Vec<(usize, String)> {
     let text = std::fs::read_to_string(path).expect("a source file");
     let lines = text.lines().enumerate().map(|(index, line)| (index + 1, line.trim_end().to_owned()));
@@ -108,40 +104,6 @@ fn only_the_folder_of_rabbitmq_uses_its_client() {
     {
         let found = code_lines(&path).into_iter().find(|(_, line)| line.contains("lapin::"));
         assert_eq!(found, None, "{}", path.display());
-    }
-}
-
-#[test]
-fn only_re_exports_import_the_released_names() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let is_current = |path: &PathBuf| {
-        path.extension() == Some("rs".as_ref()) && !is_released(path) && !path.ends_with("tests.rs")
-    };
-    // `crate::broker` is the released path of the client for RabbitMQ.
-    let names_released = Regex::new(r"\breleased::|::released\b|\bcrate::broker\b").unwrap();
-    for path in sources(&root).into_iter().chain(pure_sources()).filter(is_current) {
-        let mut lines = code_lines(&path).into_iter().take_while(|(_, line)| line != "mod tests {");
-        let found = lines.find(|(_, line)| {
-            !line.starts_with("pub use crate::released::") && names_released.is_match(line)
-        });
-        assert_eq!(found, None, "{} uses a released name", path.display());
-    }
-}
-
-#[test]
-fn messages_are_never_read_without_the_users_framework() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let released = Regex::new(concat!(
-        r"\b(Failure|Cause|CauseValues|CauseVariant)::of\b|\b(ExportedMessage|MessageStatistics)::new\b",
-        r"|\.recorded_headers\(",
-    ))
-    .unwrap();
-    let is_exempt =
-        |path: &PathBuf| is_released(path) || path.ends_with("tests.rs") || path.ends_with("fuzz.rs");
-    for path in sources(&root).into_iter().chain(pure_sources()).filter(|path| !is_exempt(path)) {
-        let mut lines = code_lines(&path).into_iter().take_while(|(_, line)| line != "mod tests {");
-        let found = lines.find(|(_, line)| !line.starts_with("pub use") && released.is_match(line));
-        assert_eq!(found, None, "{}: use a FailureContext", path.display());
     }
 }
 

@@ -1,11 +1,11 @@
 //! The parking lot of a pipeline with an External DLQ.
 
-use redrive::api::RetryPipelineSpec;
-use redrive::topology::model::{Args, ObjectKey, Queue, QueueType};
-use redrive::topology::ownership::is_marked;
-use redrive::topology::validate::Pipeline;
+use redrive::resources::RetryPipelineSpec;
 use redrive_testkit::lab::{Lab, checked};
 use redrive_testkit::world::Write;
+use redrive_topology::model::{Args, ObjectKey, Queue, QueueType};
+use redrive_topology::ownership::is_marked;
+use redrive_topology::validate::Pipeline;
 use serde_json::{Value, json};
 
 const PARKING_LOT: &str = "orders.redrive.parking";

@@ -19,7 +19,6 @@ pub(crate) mod rabbitmq;
 mod recent_failures;
 mod recovery;
 mod released_data;
-mod released_wrappers;
 mod replay_examples;
 mod replay_golden;
 mod worker;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use expect_test::expect_file;
 use redrive_replay::dead_letter::rewrite::{Wire, header};
 use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
-use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::plan::counts::{SelectionCounter, SelectionCounts};
 use redrive_replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
 };
@@ -25,11 +25,22 @@ use redrive_replay::settings::{
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 use serde_json::{Value, json};
 
-use super::plans::plan_of;
-use crate::api::{DlqReplay, ReplayPlan};
-use crate::cli::replay_plan_text;
+use super::plans::{findings_of, ready};
+use crate::brokers::interface::Capabilities;
+use crate::cli::plan_with_causes;
+use crate::resources::{DlqReplay, ReplayPlan};
 
 const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
+
+pub(super) fn plan_of(
+    input: &PlanInput<'_>,
+    facts: &PreflightFacts,
+    refusals: &[ReadRefusal],
+    summary: Option<SelectionCounts>,
+) -> PlannedReplay {
+    let findings = findings_of(facts, refusals, input.asked, input.guard, summary.as_ref());
+    PlannedReplay::with_findings(input, ready(facts), facts.target.routes(), findings, summary)
+}
 
 /// Compares the text that a user sees, after the plan's conversion to the status, with a golden file.
 #[track_caller]
@@ -42,7 +53,7 @@ fn golden(name: &str, to: &str, plan: PlannedReplay) {
         },
     });
     let replay: DlqReplay = serde_json::from_value(replay).expect("a replay");
-    let text = replay_plan_text(&replay, &ReplayPlan::from(plan));
+    let text = plan_with_causes(&replay, &ReplayPlan::from(plan), &[], Capabilities::RABBITMQ);
     let path =
         PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/replay").join(format!("{name}.txt"));
     expect_file![path].assert_eq(&text);

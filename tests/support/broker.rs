@@ -18,13 +18,12 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
-use redrive::broker::connection::EndpointParts;
-use redrive::broker::{AddressGuard, Endpoint, Management, amqp};
-use redrive::topology::model::{
-    ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType,
-};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::connection::EndpointParts;
+use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
 pub use redrive_testkit::patience::PATIENCE;
 use redrive_testkit::{patience, three_nodes};
+use redrive_topology::model::{ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType};
 use reqwest::Url;
 use serde_json::{Value, json};
 

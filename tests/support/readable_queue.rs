@@ -5,7 +5,7 @@
 use lapin::BasicProperties;
 use lapin::options::BasicPublishOptions;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
-use redrive::topology::model::QueueType;
+use redrive_topology::model::QueueType;
 
 use super::support::Vhost;
 

@@ -6,7 +6,7 @@ use futures::StreamExt;
 use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions};
 use lapin::types::FieldTable;
-use redrive::topology::model::QueueType;
+use redrive_topology::model::QueueType;
 
 use super::support::Vhost;
 

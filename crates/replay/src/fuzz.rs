@@ -259,8 +259,8 @@ fn with_header(name: &str, text: &str) -> Message {
 }
 
 fn checked_cause(message: &Message) -> Cause {
-    let cause = Cause::of(message, &PipelineQueues::default());
-    let variant = CauseVariant::of(message, &cause);
+    let cause = Cause::read(message, FailureContext::built_in(&PipelineQueues::default()));
+    let variant = CauseVariant::read(message, &cause, FrameworkTable::BUILT_IN);
     assert!(cause::is_id(&variant.id) && cause::cause_of_id(&variant.id) == cause.id());
     cause
 }

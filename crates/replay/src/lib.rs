@@ -40,9 +40,7 @@ pub mod plan;
 pub mod policy;
 mod rabbitmq;
 pub mod recovery;
-pub mod released;
 pub mod results;
-
 pub mod run;
 pub mod selection;
 pub mod settings;

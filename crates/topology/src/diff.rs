@@ -56,7 +56,6 @@ pub struct Diff {
 
 impl Diff {
     /// The name of the foreign policy that causes an obstacle.
-    #[doc(hidden)]
     pub fn blocking_policy(&self, blocked: &Blocked) -> Option<&str> {
         self.blocking_policies.get(blocked).map(String::as_str)
     }

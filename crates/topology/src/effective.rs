@@ -77,7 +77,6 @@ impl PolicyIndex {
     }
 
     /// Compiles the policies of a vhost, by the rules of the broker that it was read from.
-    #[doc(hidden)]
     pub fn of(observed: &Observed) -> Self {
         let index = Self::new(&observed.policies, observed.operator_policies.as_deref());
         Self { version: observed.version.unwrap_or(index.version), ..index }

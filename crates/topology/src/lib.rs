@@ -34,7 +34,6 @@ pub mod queue_settings;
 pub mod queue_troubles;
 pub mod read_safety;
 mod recreation;
-pub mod released;
 pub mod remedy_command;
 pub mod removal;
 pub mod retired_queues;

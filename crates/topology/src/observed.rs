@@ -147,10 +147,8 @@ pub struct Observed {
     /// The vhost's limit `max-queues`, if it was read.
     pub max_queues: Option<usize>,
     /// The version of the broker that was read.
-    #[doc(hidden)]
     pub version: Option<(u32, u32, u32)>,
     /// The queues that are down with their nodes.
-    #[doc(hidden)]
     pub outages: BTreeMap<String, QueueOutage>,
     /// The bindings, sorted by destination.
     bindings: Vec<Binding>,

@@ -101,7 +101,6 @@ impl Pipeline {
     }
 
     /// The application's queues for dead letters, apart from the main DLQ.
-    #[doc(hidden)]
     pub fn additional_dlqs(&self) -> impl Iterator<Item = String> {
         let templates = self.spec.dead_letter.additional_queues.iter();
         templates.map(|template| template.replace("{queue}", &self.spec.source.queue))

@@ -84,7 +84,6 @@ impl BrokerFacts {
 
     /// The feature flag without which 3.13 may mistake a retry for a dead-letter cycle. The upgrade to 4 requires it
     /// anyway.
-    #[doc(hidden)]
     pub fn required_feature_flag(&self) -> Option<&'static str> {
         (OLDEST_MANAGED..(4, 0, 0)).contains(&self.version).then_some("message_containers_deaths_v2")
     }
@@ -125,7 +124,6 @@ impl BrokerFacts {
     }
 
     /// Whether `max-length-bytes` of a quorum queue covers properties and headers, in addition to bodies.
-    #[doc(hidden)]
     pub fn limits_header_bytes(&self) -> bool {
         self.version >= (4, 3, 0)
     }
@@ -160,7 +158,6 @@ impl BrokerFacts {
     }
 
     /// Whether the consumer of a quorum queue may set its own timeout.
-    #[doc(hidden)]
     pub fn has_timeout_per_consumer(&self) -> bool {
         self.version >= (4, 3, 0)
     }

@@ -24,7 +24,7 @@ use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 
 /// The maximum number of concurrent calls to one broker.
-pub const IN_FLIGHT: usize = 16;
+pub(crate) const IN_FLIGHT: usize = 16;
 
 /// The response of `/api/overview`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -44,7 +44,7 @@ mod position;
 mod queue_writer;
 mod reading;
 mod refusal;
-pub(crate) mod replay;
+pub mod replay;
 mod rows;
 mod snapshot;
 mod stream;

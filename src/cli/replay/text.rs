@@ -135,13 +135,8 @@ pub(super) fn nothing_done(operation: ReplayOperation, words: BrokerWords) -> St
 }
 
 /// The plan of a replay, as `redrive replay` and `redrive approve` print it.
-#[must_use]
-pub(crate) fn plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
-    plan_with_causes(replay, plan, &[], capabilities)
-}
-
-/// As [`plan`], with the texts and times of the `known` causes.
-pub(in crate::cli) fn plan_with_causes(
+/// It has the texts and times of the `known` causes.
+pub(crate) fn plan_with_causes(
     replay: &DlqReplay,
     plan: &ReplayPlan,
     known: &[CauseRow],

@@ -48,8 +48,6 @@ use super::retry_pipeline::ResolveError;
 use crate::brokers::address_guard::AddressGuard;
 use crate::kubernetes::replay::job;
 use crate::ops::metrics::ReconcileResult;
-#[doc(hidden)]
-pub use crate::released::aliases::{AuditStream, ReplaySettings, WorkerMode};
 use crate::resources::DlqReplay;
 
 /// The time after its end in which a replay triggers the next one. After that, a periodic check has started the next

@@ -127,7 +127,6 @@ impl ReplayTask {
             requeued: if keeps_order { requeued } else { 0 },
             originals_queue: run.originals_queue().cloned(),
             broker: broker.capabilities().kind,
-            has_unbatched_acks: false,
         }
     }
 

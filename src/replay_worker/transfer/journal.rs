@@ -11,7 +11,7 @@ use redrive_replay::message::fingerprint::Fingerprint;
 
 /// One moved message as the audit trail keeps it: never the body.
 #[derive(Clone, Debug, PartialEq)]
-pub struct MovedMessage {
+pub(crate) struct MovedMessage {
     /// The message as it was read, without its body.
     pub message: Arc<Message>,
     /// The exchange and routing key that it was published to; `None` for a discard.

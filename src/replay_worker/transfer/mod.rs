@@ -25,7 +25,7 @@ pub(crate) use self::audited::AuditedFields;
 pub(crate) use self::checklist::{SharedChecklist, UnmovedMessages};
 use self::driver::Driver;
 pub(crate) use self::host::{RunHost, SurveyFindings};
-pub use self::journal::MovedMessage;
+pub(crate) use self::journal::MovedMessage;
 pub(crate) use self::journal::{JournalError, TransferJournal};
 pub(crate) use self::part::{PlannedCauses, TransferPart};
 pub(crate) use self::returns::{ReturnTracker, left_in_queue};

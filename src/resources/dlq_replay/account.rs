@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::DlqReplaySpec;
 
 /// The maximum length of an issuer and of a subject.
-pub(crate) const MAX_ACCOUNT_FIELD: usize = 1_024;
+pub const MAX_ACCOUNT_FIELD: usize = 1_024;
 
 /// An account at an OpenID Connect provider.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]

@@ -8,7 +8,7 @@ use super::CauseCount;
 /// The moved messages of one cause. The result of those that no other field counts is not known.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct CauseResult {
+pub struct CauseResult {
     /// The id of a cause in the plan. Absent for all causes that the plan does not list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 10))]

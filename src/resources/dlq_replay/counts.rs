@@ -34,7 +34,7 @@ impl ReplayProgress {
 
 impl ReplayPlan {
     /// The message of the finding with this name.
-    pub(crate) fn finding(&self, code: FindingCode) -> Option<&str> {
+    pub fn finding(&self, code: FindingCode) -> Option<&str> {
         self.findings.iter().find(|finding| finding.check == code).map(|finding| finding.message.as_str())
     }
 
@@ -66,13 +66,13 @@ impl DlqReplay {
 
     /// How many messages match, as its plan has counted them.
     #[must_use]
-    pub(crate) fn planned_matches(&self) -> Option<i64> {
+    pub fn planned_matches(&self) -> Option<i64> {
         Some(self.status.as_ref()?.plan.as_ref()?.matching)
     }
 
     /// The message of the plan's finding with this name.
     #[must_use]
-    pub(crate) fn finding(&self, code: FindingCode) -> Option<&str> {
+    pub fn finding(&self, code: FindingCode) -> Option<&str> {
         self.plan()?.finding(code)
     }
 

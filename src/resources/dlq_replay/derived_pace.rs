@@ -18,7 +18,7 @@ const MAX_DERIVED_BATCH: i32 = 2_000;
 const MAX_DERIVED_WINDOW: i32 = 1_000;
 
 /// Whole hours, with as much time for pauses as for the messages.
-pub(crate) fn sufficient_deadline(expected: std::time::Duration) -> Duration {
+pub fn sufficient_deadline(expected: std::time::Duration) -> Duration {
     let hours = expected.as_secs().saturating_mul(2).div_ceil(3_600).max(1);
     Duration::from_secs(hours.cast_signed().saturating_mul(3_600))
 }

@@ -19,21 +19,21 @@ mod status;
 mod stayed;
 
 pub use accepted_loss::AcceptedLoss;
-pub(crate) use account::MAX_ACCOUNT_FIELD;
+pub use account::MAX_ACCOUNT_FIELD;
 pub use account::OidcAccount;
-pub(crate) use cause_result::CauseResult;
-pub(crate) use derived_pace::sufficient_deadline;
+pub use cause_result::CauseResult;
+pub use derived_pace::sufficient_deadline;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 use kube::CustomResource;
-pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
-pub(crate) use release::AfterRelease;
+pub use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
+pub use release::AfterRelease;
 pub use run::RunName;
-pub(crate) use run::numbers::MAX_RATE;
-pub(crate) use run::{DEFAULT_DEADLINE, InvalidRun};
+pub use run::numbers::MAX_RATE;
+pub use run::{DEFAULT_DEADLINE, InvalidRun};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use status::*;
-pub(crate) use stayed::{StayReason, StayedMessages};
+pub use stayed::{StayReason, StayedMessages};
 
 use super::conditions::{Condition, ReplayCondition, ReplayReason};
 use super::selection::{Selection, deserialize_selection};
@@ -76,7 +76,7 @@ use super::{Duration, Guard, Pace, ReplayOperation, TargetKind, Time, is_false, 
     extend("x-kubernetes-validations" = rules::dlq_replay()),
     transform = schema::spec
 )]
-pub(crate) struct DlqReplaySpec {
+pub struct DlqReplaySpec {
     /// The pipeline whose dead letters move, in this namespace.
     pub pipeline_ref: PipelineRef,
 
@@ -209,7 +209,7 @@ pub(crate) struct DlqReplaySpec {
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ReplayRecovery {
+pub struct ReplayRecovery {
     /// The pipeline's recovery.delays.
     #[schemars(length(min = 1, max = 10), extend("x-kubernetes-list-type" = "atomic"))]
     pub delays: Vec<Duration>,
@@ -249,13 +249,13 @@ impl DlqReplay {
     }
 
     /// The condition `Succeeded`.
-    pub(crate) fn succeeded(&self) -> Option<&Condition> {
+    pub fn succeeded(&self) -> Option<&Condition> {
         let conditions = &self.status.as_ref()?.conditions;
         conditions.iter().find(|condition| condition.type_ == ReplayCondition::Succeeded.as_str())
     }
 
     /// The phase with its cause, such as `Paused: 12 of the last 50 messages failed again`.
-    pub(crate) fn describe_phase(&self) -> String {
+    pub fn describe_phase(&self) -> String {
         match self.succeeded() {
             Some(one) if one.message.is_empty() => one.reason.clone(),
             // Further lines show the position of an error in an expression.
@@ -265,7 +265,7 @@ impl DlqReplay {
     }
 
     /// Whether the pipeline's recovery rule has created it.
-    pub(crate) fn is_automatic(&self) -> bool {
+    pub fn is_automatic(&self) -> bool {
         self.spec.recovery.is_some()
     }
 
@@ -278,17 +278,17 @@ impl DlqReplay {
     }
 
     /// Why the replay may move messages, once it has started.
-    pub(crate) fn admission(&self) -> Option<&Admission> {
+    pub fn admission(&self) -> Option<&Admission> {
         self.status.as_ref()?.admission.as_ref()
     }
 
     /// How the replay has ended, if it has.
-    pub(crate) fn summary(&self) -> Option<&ReplaySummary> {
+    pub fn summary(&self) -> Option<&ReplaySummary> {
         self.status.as_ref()?.summary.as_ref()
     }
 
     /// The reason of the condition `Succeeded`.
-    pub(crate) fn phase(&self) -> Option<ReplayReason> {
+    pub fn phase(&self) -> Option<ReplayReason> {
         ReplayReason::from_word(&self.succeeded()?.reason)
     }
 }

@@ -19,15 +19,15 @@ use crate::resources::conditions::{cut, now};
 use crate::resources::{Duration, ReplayOperation, Time};
 
 /// The maximum number of findings, and of routes, in a status.
-pub(crate) const MAX_PLAN_ITEMS: usize = 64;
+pub const MAX_PLAN_ITEMS: usize = 64;
 
 /// The maximum length of a histogram value and of a route's name, in bytes.
-pub(crate) const MAX_PLAN_VALUE: usize = 255;
+pub const MAX_PLAN_VALUE: usize = 255;
 
 /// The longest summary of a cause, in bytes.
-pub(crate) const MAX_SUMMARY: usize = 128;
+pub const MAX_SUMMARY: usize = 128;
 /// The longest text of a finding, in bytes.
-pub(crate) const MAX_FINDING: usize = 1_024;
+pub const MAX_FINDING: usize = 1_024;
 
 impl From<PlannedReplay> for ReplayPlan {
     fn from(plan: PlannedReplay) -> Self {
@@ -175,7 +175,7 @@ impl VariantCount {
 }
 
 /// Converts seconds since 1970 to a timestamp.
-pub(crate) fn timestamp(seconds: u64) -> Option<Timestamp> {
+pub fn timestamp(seconds: u64) -> Option<Timestamp> {
     Timestamp::from_second(i64::try_from(seconds).ok()?).ok()
 }
 
@@ -207,7 +207,7 @@ fn histogram(summary: &SelectionCounts) -> Histogram {
 }
 
 /// The values with their counts, and one bucket for all other values.
-pub(crate) fn buckets(top: &TopValues) -> Vec<Bucket> {
+pub fn buckets(top: &TopValues) -> Vec<Bucket> {
     let bucket = |value: &str, count: u64| Bucket {
         value: cut(value, MAX_PLAN_VALUE),
         count: i64::try_from(count).unwrap_or(i64::MAX),

@@ -11,7 +11,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
 /// A release of the pipeline's consumer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct AfterRelease {
+pub struct AfterRelease {
     /// Its image, such as orders:2.4.1, with or without the registry. Or only its tag or digest, such as "2.4.1".
     #[schemars(length(min = 1, max = 512), pattern(r"^[A-Za-z0-9][A-Za-z0-9._:/@-]*$"))]
     pub image: String,

@@ -37,7 +37,7 @@ const DEFAULT_SCAN: i64 = 1_000_000;
 const DEFAULT_REPLAYS: i32 = 3;
 
 /// The default of `deadline`, counted from the first message.
-pub(crate) const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
+pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
 
 /// The resource that a run belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,7 +52,7 @@ pub struct RunName<'a> {
 
 /// Why no run can be built from a replay and its pipeline.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum InvalidRun {
+pub enum InvalidRun {
     #[error("in the pipeline, {}", joined(.0))]
     Pipeline(Vec<Problem>),
     #[error("{}", joined(.0))]

@@ -13,7 +13,7 @@ use super::stayed::StayedMessages;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = schema::status)]
-pub(crate) struct DlqReplayStatus {
+pub struct DlqReplayStatus {
     /// The generation of the spec that this status describes. A new resource has -1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
@@ -112,7 +112,7 @@ pub enum AdmittedBy {
 /// What a replay would do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ReplayPlan {
+pub struct ReplayPlan {
     /// The hash that an approval names. It covers the planned messages, the immutable spec, pace, guard, routes
     /// and findings.
     #[schemars(length(max = 64))]
@@ -196,7 +196,7 @@ pub(crate) struct ReplayPlan {
 
 /// Numbers of matching records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct PlannedKeys {
+pub struct PlannedKeys {
     /// Records whose key has a newer record that has not failed.
     pub outdated: i64,
     /// Records for which that is unknown. The findings have the reasons.
@@ -297,7 +297,7 @@ pub struct VariantCount {
     pub count: i64,
     /// Error text, which only a plan without a cluster has.
     #[serde(skip)]
-    pub(crate) label: Option<String>,
+    pub label: Option<String>,
 }
 
 /// How often a value occurs.
@@ -371,7 +371,7 @@ pub struct Fence {
 /// The progress of a replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ReplayProgress {
+pub struct ReplayProgress {
     /// Running, Paused or Canary. After the end, the last of these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<ProgressState>,
@@ -558,7 +558,7 @@ pub struct ProgressOutcome {
 /// How a replay ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ReplaySummary {
+pub struct ReplaySummary {
     /// The reason of the condition Succeeded.
     #[schemars(with = "String", length(max = 64))]
     pub result: ReplayReason,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// Planned messages that have stayed for the same reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct StayedMessages {
+pub struct StayedMessages {
     /// Why they have stayed.
     pub reason: StayReason,
     /// The number of messages.
@@ -15,7 +15,7 @@ pub(crate) struct StayedMessages {
 
 /// Why a planned message is still in its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-pub(crate) enum StayReason {
+pub enum StayReason {
     /// It is beyond select.limit, or the limit of the approval.
     AboveLimit,
     /// It has reached maxReplaysPerMessage.

@@ -41,7 +41,7 @@ pub(crate) struct ReplayHistorySpec {
     /// The last 100 replays, the oldest first. Within 1 MiB, also the last 100 in which users have moved messages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 200), extend("x-kubernetes-list-type" = "atomic"))]
-    pub(crate) replays: Vec<FinishedReplay>,
+    pub replays: Vec<FinishedReplay>,
 }
 
 /// One replay. That of a user is also recorded when it starts, because its finalizer can be removed before it ends.
@@ -50,75 +50,75 @@ pub(crate) struct ReplayHistorySpec {
 pub(crate) struct FinishedReplay {
     /// The name of the DlqReplay.
     #[schemars(length(max = 63))]
-    pub(crate) name: String,
+    pub name: String,
     /// Its UID, which tells replays of the same name apart.
     #[schemars(length(max = 64))]
-    pub(crate) uid: String,
+    pub uid: String,
     /// When it was created.
     #[schemars(schema_with = "schema::moment")]
-    pub(crate) created: Time,
+    pub created: Time,
     /// When it ended. Absent while it runs, or if it was deleted by force.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
-    pub(crate) finished: Option<Time>,
+    pub finished: Option<Time>,
     /// Replay, SetAside or Discard.
-    pub(crate) operation: ReplayOperation,
+    pub operation: ReplayOperation,
     /// Whether it edited its messages. The values of the edit are not recorded.
     #[serde(default, rename = "edit", skip_serializing_if = "is_false")]
-    pub(crate) is_edit: bool,
+    pub is_edit: bool,
     /// Whether the pipeline's recovery rule created it.
     #[serde(default, rename = "automatic", skip_serializing_if = "is_false")]
-    pub(crate) is_automatic: bool,
+    pub is_automatic: bool,
     /// The requester.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_USER_BYTES))]
-    pub(crate) requested_by: Option<String>,
+    pub requested_by: Option<String>,
     /// The approver, if the operator accepted an approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_USER_BYTES))]
-    pub(crate) approved_by: Option<String>,
+    pub approved_by: Option<String>,
     /// The user who cancelled or rejected it, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_USER_BYTES))]
-    pub(crate) cancelled_by: Option<String>,
+    pub cancelled_by: Option<String>,
     /// The requester's reason.
     #[schemars(length(max = MAX_JUSTIFICATION_BYTES))]
-    pub(crate) justification: String,
+    pub justification: String,
     /// The queue that it read, as in spec.from.
     #[schemars(schema_with = "schema::arguments")]
-    pub(crate) from: Value,
+    pub from: Value,
     /// Its target, as in spec.to.
     #[schemars(schema_with = "schema::arguments")]
-    pub(crate) to: Value,
+    pub to: Value,
     /// Its spec.select. Values that may be personal data are hidden, and long lists are replaced by their length.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::arguments")]
-    pub(crate) select: Option<Value>,
+    pub select: Option<Value>,
     /// The reason of its condition Succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>", length(max = 64))]
-    pub(crate) result: Option<ReplayReason>,
+    pub result: Option<ReplayReason>,
     /// What happened, in one sentence.
     #[schemars(length(max = MAX_MESSAGE_BYTES))]
-    pub(crate) message: String,
+    pub message: String,
     /// The messages that its plan selected. Absent if it had no plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) selected: Option<i64>,
+    pub selected: Option<i64>,
     /// The messages that it replayed, set aside, quarantined or deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) moved: Option<i64>,
+    pub moved: Option<i64>,
     /// Further messages that left the queue while a worker was killed or had lost its connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) uncounted: Option<i64>,
+    pub uncounted: Option<i64>,
     /// The selected messages that stayed in the queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) stayed: Option<i64>,
+    pub stayed: Option<i64>,
     /// The moved messages that failed again before it ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) failed_again: Option<i64>,
+    pub failed_again: Option<i64>,
     /// The audit records that the audit stream has confirmed; absent without a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) audited: Option<i64>,
+    pub audited: Option<i64>,
 }
 
 impl FinishedReplay {

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 use super::super::{Time, is_false, schema};
 use super::RetryPipeline;
 
-pub(crate) const MAX_ROLLOUTS: usize = 10;
-pub(crate) const MAX_IMAGES: usize = 5;
-pub(crate) const MAX_IMAGE_LENGTH: usize = 512;
+pub const MAX_ROLLOUTS: usize = 10;
+pub const MAX_IMAGES: usize = 5;
+pub const MAX_IMAGE_LENGTH: usize = 512;
 /// A cause that is first seen later is not shown with the release before it.
 const MAX_RELEASE_DISTANCE: SignedDuration = SignedDuration::from_hours(1);
 /// A canary can last for days.
@@ -24,7 +24,7 @@ const LOG_MARGIN: SignedDuration = SignedDuration::from_secs(10);
 /// Selects pods by their labels.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ConsumerSelector {
+pub struct ConsumerSelector {
     /// Labels that all these pods have, as in the selector of their Deployment, StatefulSet or Rollout.
     #[schemars(schema_with = "labels")]
     pub match_labels: BTreeMap<String, String>,
@@ -51,7 +51,7 @@ impl ConsumerSelector {
 /// The releases of the consumer's pods.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ConsumerStatus {
+pub struct ConsumerStatus {
     /// The selector of the pods. If it changes, the history begins again.
     #[schemars(length(max = 4_096))]
     pub selector: String,
@@ -74,7 +74,7 @@ pub(crate) struct ConsumerStatus {
 
 /// The images of a pod, without injected sidecars.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct ConsumerRelease {
+pub struct ConsumerRelease {
     /// The images of its first five containers.
     #[schemars(length(max = 5), inner(length(max = 512)), extend("x-kubernetes-list-type" = "atomic"))]
     pub images: Vec<String>,
@@ -82,7 +82,7 @@ pub(crate) struct ConsumerRelease {
 
 /// A change of the pods' images. The release that ran when the operator first saw the pods has no times.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct ConsumerRollout {
+pub struct ConsumerRollout {
     #[serde(flatten)]
     pub release: ConsumerRelease,
     /// When its first pod was created.

@@ -18,7 +18,7 @@ const HEADER_TWICE: &str = "two fields name the same header: keep one of them";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = admission_rules()))]
-pub(crate) struct FrameworkHeaders {
+pub struct FrameworkHeaders {
     /// The header with the error's type or code. Statuses and metrics show its values, unless they contain whitespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "rules::application_header")]

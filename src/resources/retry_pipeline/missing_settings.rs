@@ -14,7 +14,7 @@ use crate::resources::conditions::PipelineCondition;
 
 /// Something that a job needs from its pipeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum PolicyNeed {
+pub enum PolicyNeed {
     Bodies,
     AllHeaders,
     Headers(Vec<String>),
@@ -52,15 +52,15 @@ const ON_CALL_JOBS: [(&str, &[PolicyNeed]); 6] = [
 
 /// Its text ends with the command, so that a caller can append flags.
 #[derive(Debug)]
-pub(crate) struct MissingSettings {
+pub struct MissingSettings {
     pipeline: String,
     namespace: String,
     /// The merge patch of the whole resource.
-    pub(crate) patch: Value,
+    pub patch: Value,
     /// Whether the patch allows edits without the approvals of the preset.
     allows_unapproved_edits: bool,
     /// A problem in the pipeline's status that the patch does not solve.
-    pub(crate) obstacle: Option<String>,
+    pub obstacle: Option<String>,
 }
 
 impl RetryPipeline {

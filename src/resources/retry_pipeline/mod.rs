@@ -27,17 +27,17 @@ mod topology;
 mod usability;
 
 pub use broker::Broker;
-pub(crate) use consumers::*;
+pub use consumers::*;
 pub use dead_letter::*;
 pub use drift::*;
-pub(crate) use framework_headers::*;
+pub use framework_headers::*;
 pub use kafka::{KafkaBroker, RecordedLedger};
 use kube::CustomResource;
 pub use message_key::*;
-pub(crate) use missing_settings::{MissingSettings, PolicyNeed};
+pub use missing_settings::{MissingSettings, PolicyNeed};
 pub use nats::{CollectorStatus, NatsBroker};
 pub use preset::ReplayPreset;
-pub(crate) use recent_errors::{RecentCause, RecentErrors};
+pub use recent_errors::{RecentCause, RecentErrors};
 pub use recovery::*;
 use redrive_replay::framework::FrameworkTable;
 use redrive_topology::read_safety::ReaderOptions;
@@ -91,7 +91,7 @@ use super::{is_false, rules, schema};
     transform = sqs_rules::add_rules,
     transform = nats_rules::add_rules
 )]
-pub(crate) struct RetryPipelineSpec {
+pub struct RetryPipelineSpec {
     /// The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<Owner>,
@@ -193,7 +193,7 @@ impl RetryPipeline {
 
     /// Whether the current spec is Ready, and the pipeline is neither suspended nor being deleted.
     #[must_use]
-    pub(crate) fn is_ready(&self) -> bool {
+    pub fn is_ready(&self) -> bool {
         let mut conditions = self.status.iter().flat_map(|status| &status.conditions);
         let ready = conditions.find(|condition| condition.type_ == PipelineCondition::Ready.as_str());
         ready.is_some_and(|ready| {
@@ -222,7 +222,7 @@ impl RetryPipeline {
 
     /// The state of recovery.
     #[must_use]
-    pub(crate) fn recovery_status(&self) -> Option<&RecoveryStatus> {
+    pub fn recovery_status(&self) -> Option<&RecoveryStatus> {
         self.status.as_ref()?.recovery.as_ref()
     }
 
@@ -240,13 +240,13 @@ impl RetryPipeline {
 
     /// Whether the status reports that rejected messages skip the retry queues.
     #[must_use]
-    pub(crate) fn has_paused_retries(&self) -> bool {
+    pub fn has_paused_retries(&self) -> bool {
         self.status.as_ref().is_some_and(|status| status.retries_paused)
     }
 
     /// The queues of dead letters that the status lists, including those that were removed from the spec.
     #[must_use]
-    pub(crate) fn dead_letter_queues(&self) -> Vec<&str> {
+    pub fn dead_letter_queues(&self) -> Vec<&str> {
         let queues = self.status.iter().flat_map(|status| &status.queues);
         let holding = queues.filter(|queue| !matches!(queue.role, QueueRole::Source | QueueRole::Retry));
         holding.map(|queue| queue.name.as_str()).collect()
@@ -284,7 +284,7 @@ impl RetryPipelineSpec {
     }
 
     /// The virtual host that the pipeline lives in. Empty on a broker without virtual hosts.
-    pub(crate) fn vhost(&self) -> &str {
+    pub fn vhost(&self) -> &str {
         if self.broker.capabilities().has_vhosts { self.vhost.as_deref().unwrap_or("/") } else { "" }
     }
 
@@ -311,7 +311,7 @@ impl RetryPipelineSpec {
     }
 
     /// Whether the application declares the dead-letter queue and the route to it.
-    pub(crate) fn has_external_dlq(&self) -> bool {
+    pub fn has_external_dlq(&self) -> bool {
         self.dead_letter.as_ref().is_some_and(|dlq| dlq.ownership == Some(DeadLetterOwnership::External))
     }
 

@@ -12,7 +12,7 @@ use super::RetryPipeline;
 /// What the queue of recent errors shows while messages are retrying.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct RecentErrors {
+pub struct RecentErrors {
     /// The five most frequent causes, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 5), extend("x-kubernetes-list-type" = "atomic"))]
@@ -26,7 +26,7 @@ pub(crate) struct RecentErrors {
 /// A cause of retrying messages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct RecentCause {
+pub struct RecentCause {
     /// The id that its dead letters will have.
     #[schemars(length(max = 10))]
     pub id: String,

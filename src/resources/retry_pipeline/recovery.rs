@@ -13,7 +13,7 @@ const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];
 /// Replays that the operator creates by itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Recovery {
+pub struct Recovery {
     /// The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. Each
     /// message can be repeated early once, when an outage or an overload ends. Recovery gives up on a
     /// message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.
@@ -105,7 +105,7 @@ pub enum BreakerMode {
 /// The state of recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct RecoveryStatus {
+pub struct RecoveryStatus {
     /// Idle: there are no messages to replay. Waiting: for the next test, until messages are due, or for a user.
     /// Replaying. Blocked: see the reason.
     pub state: RecoveryState,

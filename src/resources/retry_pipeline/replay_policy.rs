@@ -43,7 +43,7 @@ fn trace_url(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", remote = "Self")]
 #[schemars(rename = "ReplayPolicy")]
-pub(crate) struct ReplayPolicy {
+pub struct ReplayPolicy {
     /// OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking
     /// lot for the originals of edits. On Kafka and SQS it allows edits only with originalsQueue, and on NATS never.
     /// Another user must approve each edit and discard. Fields that you set override it. Default: none.

@@ -19,7 +19,7 @@ use super::{
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = schema::status)]
-pub(crate) struct RetryPipelineStatus {
+pub struct RetryPipelineStatus {
     /// The generation of the spec that this status describes. A new resource has -1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,

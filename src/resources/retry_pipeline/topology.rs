@@ -40,7 +40,7 @@ impl RetryPipeline {
 
 impl RetryPipelineSpec {
     /// Converts the spec to the topology's model, without validating it.
-    pub(crate) fn to_topology(&self) -> topology::PipelineSpec {
+    pub fn to_topology(&self) -> topology::PipelineSpec {
         let no_retry = Retry::default();
         let retry = self.retry.as_ref().unwrap_or(&no_retry);
         let naming = retry.naming.clone().unwrap_or_default();

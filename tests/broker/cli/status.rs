@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use redrive::topology::model::QueueType::{self, Classic, Quorum};
+use redrive_topology::model::QueueType::{self, Classic, Quorum};
 use rstest::rstest;
 use serde_json::{Value, json};
 

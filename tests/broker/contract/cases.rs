@@ -3,9 +3,10 @@
 use lapin::options::{BasicGetOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Confirmation};
-use redrive::broker::{BrokerError, Declared, Removed};
-use redrive::topology::model::{ApplyTo, Args, Exchange, Queue, QueueType};
-use redrive::topology::validate::MAX_TTL;
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::{Declared, Removed};
+use redrive_topology::model::{ApplyTo, Args, Exchange, Queue, QueueType};
+use redrive_topology::validate::MAX_TTL;
 use rstest::rstest;
 use serde_json::json;
 

@@ -1,10 +1,11 @@
 //! Counts report only missing queues as missing, even after a connection has begun to reuse its channel ids.
 
 use lapin::{Connection, ConnectionProperties};
-use redrive::broker::replay::lock;
-use redrive::broker::{BrokerError, amqp};
-use redrive::topology::model::QueueType;
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::amqp;
+use redrive::brokers::rabbitmq::replay::lock;
 use redrive_testkit::tls_listener::evaluate;
+use redrive_topology::model::QueueType;
 
 use crate::support::Version::V43;
 use crate::support::*;

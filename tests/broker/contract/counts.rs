@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redrive::topology::model::QueueType;
 use redrive_testkit::tls_listener::evaluate;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};

@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
-use redrive::broker::BrokerError;
-use redrive::topology::model::{Queue, QueueType};
+use redrive::brokers::interface::BrokerError;
 use redrive_testkit::tls_listener::evaluate;
+use redrive_topology::model::{Queue, QueueType};
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};

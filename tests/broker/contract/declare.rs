@@ -1,10 +1,10 @@
 //! The broker's responses to declarations, bindings and deletions.
 
-use redrive::broker::{
-    AddressGuard, BrokerError, BrokerMeter, Declared, Management, Removed, WriteSupervision,
-};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::{BrokerMeter, Declared, Management, Removed, WriteSupervision};
 use redrive::ops::term::Term;
-use redrive::topology::model::{Arg, Binding, Destination, Exchange, Queue, QueueType};
+use redrive_topology::model::{Arg, Binding, Destination, Exchange, Queue, QueueType};
 use rstest::rstest;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! Delivery limits, delivery counts, and dead-lettering at least once.
 
-use redrive::topology::model::{ApplyTo, QueueType};
+use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use redrive::broker::BrokerError;
-use redrive::broker::events::{EventConsumer, EventsError, KEPT};
-use redrive::topology::changes::{BrokerChange, BrokerEvent};
-use redrive::topology::model::{ApplyTo, Args, Binding, Destination, QueueType};
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::events::{EventConsumer, EventsError, KEPT};
+use redrive_topology::changes::{BrokerChange, BrokerEvent};
+use redrive_topology::model::{ApplyTo, Args, Binding, Destination, QueueType};
 use rstest::rstest;
 use serde_json::json;
 
@@ -258,7 +258,7 @@ mod alone {
             })
             .await;
             let kept = queue_of(&v, &user).await.unwrap();
-            let under_way = u64::from(redrive::broker::events::PREFETCH);
+            let under_way = u64::from(redrive::brokers::rabbitmq::events::PREFETCH);
             assert!(kept["messages"].as_u64().unwrap() <= u64::from(KEPT) + under_way, "{kept}");
             let (mut told, mut complete) = (0, true);
             while complete {

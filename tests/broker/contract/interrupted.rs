@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redrive::topology::model::{ApplyTo, Policy, QueueType};
-use redrive::topology::observed::Leaderless;
+use redrive_topology::model::{ApplyTo, Policy, QueueType};
+use redrive_topology::observed::Leaderless;
 use rstest::rstest;
 use serde_json::{Value, json};
 

@@ -1,7 +1,8 @@
 //! Names and routing keys that need encoding.
 
-use redrive::broker::{BrokerError, Declared, Removed};
-use redrive::topology::model::{Args, Binding, Destination, Queue, QueueType};
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::{Declared, Removed};
+use redrive_topology::model::{Args, Binding, Destination, Queue, QueueType};
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};

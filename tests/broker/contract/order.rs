@@ -6,7 +6,7 @@ use lapin::options::{
     BasicCancelOptions, BasicConsumeOptions, BasicGetOptions, BasicPublishOptions, BasicQosOptions,
 };
 use lapin::types::FieldTable;
-use redrive::topology::model::QueueType;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};

@@ -1,8 +1,9 @@
 //! The effects of policies, and which policies the broker accepts.
 
-use redrive::broker::{BrokerError, Declared};
-use redrive::topology::model::{ApplyTo, Arg, Policy, Queue, QueueType};
-use redrive::topology::names::exact_pattern;
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::Declared;
+use redrive_topology::model::{ApplyTo, Arg, Policy, Queue, QueueType};
+use redrive_topology::names::exact_pattern;
 use rstest::rstest;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! Dead-letter routing: headers exchanges, alternate exchanges, internal exchanges, and unroutable dead letters.
 
-use redrive::topology::model::{Destination, QueueType};
+use redrive_topology::model::{Destination, QueueType};
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};

@@ -1,7 +1,7 @@
 //! The snapshot of a vhost: its content, how current it is, and which fields have message counts.
 
-use redrive::broker::BrokerError;
-use redrive::topology::model::{ApplyTo, Arg, Destination, QueueType};
+use redrive::brokers::interface::BrokerError;
+use redrive_topology::model::{ApplyTo, Arg, Destination, QueueType};
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};

@@ -2,8 +2,9 @@
 
 use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
-use redrive::broker::connection::EndpointParts;
-use redrive::broker::{BrokerError, Endpoint, Management, amqp};
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::connection::EndpointParts;
+use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
 use redrive_testkit::authority::Authority;
 use redrive_testkit::tls_listener::{Listener, Protocol, Shows};
 use rstest::rstest;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
-use redrive::broker::Management;
-use redrive::topology::model::{ApplyTo, QueueType};
+use redrive::brokers::rabbitmq::Management;
+use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 use serde_json::json;
 

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use futures::StreamExt;
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::topology::desired::{self, Generations, Slots};
-use redrive::topology::model::Binding;
-use redrive::topology::names::OWNER_EXCHANGE;
 use redrive_testkit::full::sample;
+use redrive_topology::desired::{self, Generations, Slots};
+use redrive_topology::model::Binding;
+use redrive_topology::names::OWNER_EXCHANGE;
 use rstest::rstest;
 
 use crate::messages::lab::{

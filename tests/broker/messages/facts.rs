@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use redrive::topology::desired::Slots;
-use redrive::topology::model::{Args, Binding, Destination};
+use redrive_topology::desired::Slots;
+use redrive_topology::model::{Args, Binding, Destination};
 use rstest::rstest;
 
 use crate::messages::lab::{

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redrive::topology::model::{Arg, Args, Queue, QueueType};
-use redrive::topology::plan::Step;
+use redrive_topology::model::{Arg, Args, Queue, QueueType};
+use redrive_topology::plan::Step;
 use rstest::rstest;
 
 use crate::messages::lab::{

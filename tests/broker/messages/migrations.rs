@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use redrive::topology::model::Args;
+use redrive_topology::model::Args;
 use rstest::rstest;
 
 use crate::messages::edits::{CALM, edit, objects, spec};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive::topology::validate::{Unsupported, check_broker};
+use redrive_topology::validate::{Unsupported, check_broker};
 use rstest::rstest;
 
 use crate::messages::lab::{

@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use futures::StreamExt;
-use redrive::topology::desired;
-use redrive::topology::desired::Generations;
-use redrive::topology::model::{Args, Binding, Destination};
-use redrive::topology::plan::Step;
+use redrive_topology::desired;
+use redrive_topology::desired::Generations;
+use redrive_topology::model::{Args, Binding, Destination};
+use redrive_topology::plan::Step;
 use rstest::rstest;
 
 use crate::messages::lab::{

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use futures::StreamExt;
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
-use redrive::topology::model::{ApplyTo, QueueType};
+use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! Each test provokes a refusal, does what it advises, and tries again.
 
-use redrive::topology::model::QueueType::{Classic, Quorum};
 use redrive_testkit::tls_listener::evaluate;
+use redrive_topology::model::QueueType::{Classic, Quorum};
 use rstest::rstest;
 use serde_json::{Value, json};
 

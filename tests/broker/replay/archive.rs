@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use redrive::topology::model::QueueType::Classic;
+use redrive_topology::model::QueueType::Classic;
 use rstest::rstest;
 
 use super::command::{command, directory};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use redrive::topology::model::QueueType::{self, Classic, Quorum};
+use redrive_topology::model::QueueType::{self, Classic, Quorum};
 use rstest::rstest;
 
 use super::command::{assert_ends, directory};

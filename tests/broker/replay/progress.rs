@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Stdio;
 
 use futures::StreamExt as _;
-use redrive::topology::model::QueueType::Classic;
+use redrive_topology::model::QueueType::Classic;
 
 use super::command::{command, directory};
 use crate::command::Ended;

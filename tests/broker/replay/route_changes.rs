@@ -3,8 +3,8 @@
 use std::fs::{self, File};
 use std::process::Child;
 
-use redrive::topology::model::ApplyTo;
-use redrive::topology::model::QueueType::{Classic, Quorum};
+use redrive_topology::model::ApplyTo;
+use redrive_topology::model::QueueType::{Classic, Quorum};
 
 use super::command::{assert_ends, command, directory};
 use crate::replay_queues::{DLQ, WORK, fill};

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Stdio;
 
-use redrive::topology::model::QueueType::Classic;
+use redrive_topology::model::QueueType::Classic;
 
 use super::command::{assert_ends, command, directory};
 use crate::command::Ended;

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use kube::CustomResourceExt;
-use redrive::api::DlqReplay;
+use redrive::resources::DlqReplay;
 use serde_json::Value;
 
 use super::cluster::Cluster;

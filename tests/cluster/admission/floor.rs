@@ -1,6 +1,6 @@
 //! A pipeline's `replayPolicy` can't be weaker than its namespace's floor, except for users with the verb `guard`.
 
-use redrive::api::annotations::REPLAY_FLOOR;
+use redrive::resources::annotations::REPLAY_FLOOR;
 use serde_json::{Value, json};
 
 use crate::admission::people::Person;

@@ -11,8 +11,8 @@ use futures::{FutureExt as _, StreamExt as _};
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::api::QueueRole;
 use redrive::controller::OperatorSettings;
+use redrive::resources::QueueRole;
 use serde_json::{Value, json};
 
 use super::{Started, browse, console, declare_emails};

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use redrive::api::RetryPipeline;
 use redrive::controller::AuditStream;
+use redrive::resources::RetryPipeline;
 use redrive_testkit::kafka::{Listener, Resource};
 use serde_json::json;
 

@@ -1,8 +1,9 @@
 //! A client dies while RabbitMQ deletes a quorum queue for it. Only over AMQP does the broker finish the deletion.
 
-use redrive::broker::{AddressGuard, Management, TopologyClient};
-use redrive::topology::model::Destination;
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::{Management, TopologyClient};
 use redrive_testkit::tls_listener::evaluate;
+use redrive_topology::model::Destination;
 use reqwest::Method;
 use rstest::rstest;
 use serde_json::json;

@@ -330,8 +330,9 @@ async fn frozen_worker_is_replaced_and_its_job_belongs_to_the_service_account() 
 
     let worker = format!("replay-worker.*--uid={}", replay.uid().unwrap());
     assert!(Command::new("pkill").args(["-STOP", "-f", &worker]).status().unwrap().success());
-    let is_silent =
-        |replay: &redrive::api::DlqReplay| text_of(replay, "Succeeded").contains("has stopped reporting");
+    let is_silent = |replay: &redrive::resources::DlqReplay| {
+        text_of(replay, "Succeeded").contains("has stopped reporting")
+    };
     world.until_replay("r", "reports the silence", is_silent).await;
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100}})).await;
     world.until_replay("r", "has ended", |replay| replay.status.as_ref().unwrap().summary.is_some()).await;

@@ -71,8 +71,9 @@ async fn slow_broker_is_polled_less_often_which_status_and_metric_report() {
     world.proxy.rule(move |request| {
         if is_list(&request.path) { Action::Delay(Duration::from_secs(3)) } else { Action::Pass }
     });
-    let stretched =
-        |pipeline: &redrive::api::RetryPipeline| pipeline.status.as_ref().unwrap().stretched_poll_interval;
+    let stretched = |pipeline: &redrive::resources::RetryPipeline| {
+        pipeline.status.as_ref().unwrap().stretched_poll_interval
+    };
     let slow = world.until("orders", "reports a longer interval", |one| stretched(one).is_some()).await;
     assert!(stretched(&slow).unwrap().to_std() >= 2 * world.settings.poll_interval);
     let metrics = world.metrics.written(MetricsFormat::asked(None)).unwrap();

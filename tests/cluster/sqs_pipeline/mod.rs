@@ -4,8 +4,8 @@ mod identity;
 mod replays;
 pub(crate) mod scene;
 
-use redrive::api::RetryPipeline;
 use redrive::ops::metrics::MetricsFormat;
+use redrive::resources::RetryPipeline;
 use serde_json::json;
 
 use self::scene::{DLQ, QUEUE, SqsScene};

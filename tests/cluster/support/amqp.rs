@@ -14,8 +14,9 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
-use redrive::broker::connection::EndpointParts;
-use redrive::broker::{AddressGuard, Endpoint, amqp};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::connection::EndpointParts;
+use redrive::brokers::rabbitmq::{Endpoint, amqp};
 use tokio::time::timeout;
 
 use super::eventually;

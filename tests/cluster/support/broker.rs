@@ -136,7 +136,7 @@ impl Broker {
         let mut lines = Vec::new();
         for queue in self.get(&["queues", vhost]).await.as_array().unwrap() {
             // A survey can hold its lock at any moment.
-            if redrive::topology::names::is_replay_lock(queue["name"].as_str().unwrap()) {
+            if redrive_topology::names::is_replay_lock(queue["name"].as_str().unwrap()) {
                 continue;
             }
             lines.push(format!("queue {} {} {}", queue["name"], queue["type"], queue["arguments"]));

@@ -2,8 +2,8 @@
 
 use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
-use redrive::api::DlqReplay;
 use redrive::controller::{ReplaySettings, WorkerMode};
+use redrive::resources::DlqReplay;
 use redrive_testkit::full::long;
 use serde_json::{Value, json};
 
@@ -165,7 +165,7 @@ pub(crate) fn text_of(replay: &DlqReplay, kind: &str) -> String {
     part(replay, kind, |condition| condition.message.clone())
 }
 
-fn part(replay: &DlqReplay, kind: &str, read: impl Fn(&redrive::api::Condition) -> String) -> String {
+fn part(replay: &DlqReplay, kind: &str, read: impl Fn(&redrive::resources::Condition) -> String) -> String {
     let conditions = replay.status.iter().flat_map(|status| &status.conditions);
     conditions.into_iter().find(|condition| condition.type_ == kind).map(read).unwrap_or_default()
 }

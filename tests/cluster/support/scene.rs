@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive::api::{DetectionMode, RetryPipeline};
+use redrive::resources::{DetectionMode, RetryPipeline};
 use reqwest::Method;
 use serde_json::{Value, json};
 

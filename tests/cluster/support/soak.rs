@@ -19,8 +19,9 @@ use lapin::{Channel, Confirmation, Connection, Event};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use redrive::api::RetryPipeline;
-use redrive::broker::{AddressGuard, Endpoint, amqp};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::{Endpoint, amqp};
+use redrive::resources::RetryPipeline;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 

@@ -10,8 +10,8 @@ use std::time::Duration;
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt};
-use redrive::api::DlqReplay;
 use redrive::controller::WorkerMode;
+use redrive::resources::DlqReplay;
 use serde_json::Value;
 
 use super::world::World;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use redrive::api::{DlqReplay, RetryPipeline, crds};
 use redrive::controller::ReplaySettings;
+use redrive::resources::{DlqReplay, RetryPipeline, crds};
 use serde_json::Value;
 
 use crate::chart::{check_fresh, folder};

@@ -1,6 +1,6 @@
 //! Generates the manual's tables from the framework table.
 
-use redrive::replay::framework::{
+use redrive_replay::framework::{
     EnvelopeFormat, FRAMEWORKS, FieldLocation, FrameworkFormat, FrameworkMarker,
 };
 

@@ -2,10 +2,11 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use redrive::broker::{BrokerError, ObjectNames, Removed};
-use redrive::topology::model::{Args, Queue, QueueType};
-use redrive::topology::observed::Totals;
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::{ObjectNames, Removed};
 use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
+use redrive_topology::model::{Args, Queue, QueueType};
+use redrive_topology::observed::Totals;
 use rstest::rstest;
 
 use super::{client, endpoint, local};
@@ -98,7 +99,7 @@ async fn a_path_prefix_precedes_every_path() {
     });
     for slash in ["", "/"] {
         let endpoint = endpoint(&format!("http://{}/rmq/a%20b{slash}", fake.address));
-        let management = redrive::broker::Management::new(&endpoint, local()).unwrap();
+        let management = redrive::brokers::rabbitmq::Management::new(&endpoint, local()).unwrap();
         management.delete_queue("/", "a/b").await.unwrap();
     }
     assert_eq!(

@@ -1,7 +1,8 @@
 //! TLS certificate verification, for HTTP and for AMQP.
 
-use redrive::broker::connection::EndpointParts;
-use redrive::broker::{BrokerError, Endpoint, Management, amqp};
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::connection::EndpointParts;
+use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
 use redrive_testkit::authority::{Authority, server_config};
 use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 

@@ -7,8 +7,9 @@ mod limits;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use redrive::broker::connection::EndpointParts;
-use redrive::broker::{AddressGuard, Endpoint, Management};
+use redrive::brokers::address_guard::AddressGuard;
+use redrive::brokers::rabbitmq::connection::EndpointParts;
+use redrive::brokers::rabbitmq::{Endpoint, Management};
 
 /// A guard that allows loopback addresses.
 fn local() -> AddressGuard {

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use redrive_replay::cause::Cause;
 use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::origin::origin;
 use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
-use redrive_replay::released::built_in_frameworks::is_hidden;
 use redrive_replay::selection::SelectionAnswer;
 use redrive_replay::settings::KeptReason;
 use redrive_topology::model::{Arg, Args, Binding, Destination, QueueType};
@@ -111,8 +111,11 @@ fn a_message_moves_only_to_its_own_queue_and_is_shown_if_that_is_unknown(
     #[case] queue: Option<&str>,
 ) {
     let message = message(&dead_letter);
-    assert_eq!(Failure::of(&message, &shared()).queue.as_deref(), queue);
-    assert_eq!(is_hidden(&message, &shared()), queue.is_some_and(|queue| queue != "orders"));
+    assert_eq!(Failure::read(&message, FailureContext::built_in(&shared())).queue.as_deref(), queue);
+    assert_eq!(
+        FailureContext::built_in(&shared()).is_hidden(&message),
+        queue.is_some_and(|queue| queue != "orders")
+    );
     let decision = decide(&mut classifier(shared(), &json!({})), message);
     assert_eq!(matches!(decision, MessageDecision::Publish { .. }), queue == Some("orders"));
 }
@@ -126,12 +129,15 @@ fn discard_leaves_a_message_that_only_bindings_attribute() {
 
 #[test]
 fn variant_id_of_an_export_selects_one_fault_and_the_cause_id_selects_all() {
-    use redrive_replay::inspection::export::ExportRules;
-    use redrive_replay::released::export::ExportedMessage;
+    use redrive_replay::cause::CauseVariant;
+    use redrive_replay::framework::FrameworkTable;
+    use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
     let failed = |text: &str| message(&json!({"headers": {"x-error-message": text}}));
     let (lock, lost) = (failed("(1205, 'Lock wait timeout')"), failed("(2013, 'Lost connection')"));
     let rules = ExportRules { headers: None, with_bodies: false };
-    let line = json!(ExportedMessage::new(lock.clone(), &Cause::of(&lock, &external("orders")), &rules));
+    let cause = Cause::read(&lock, FailureContext::built_in(&external("orders")));
+    let variant = CauseVariant::read(&lock, &cause, FrameworkTable::BUILT_IN);
+    let line = json!(ExportedMessage::of_variant(lock.clone(), &variant, &rules, FrameworkTable::BUILT_IN));
     let selected = |key: &str| {
         let causes = [line[key].as_str().unwrap().to_owned()].into();
         let criteria = Criteria { causes, queues: external("orders"), ..Criteria::default() };
@@ -147,7 +153,7 @@ fn cause_without_an_error_selects_no_message_with_an_error() {
     let rejected = sneakers(r#"{"error":"reject","num_attempts":3}"#);
     let raised = sneakers(r#"{"error_class":"KeyError","error_message":"no url","num_attempts":3}"#);
     let criteria = |of: &Message| Criteria {
-        causes: [Cause::of(of, &external("orders")).id()].into(),
+        causes: [Cause::read(of, FailureContext::built_in(&external("orders"))).id()].into(),
         queues: external("orders"),
         ..Criteria::default()
     };
@@ -170,8 +176,10 @@ fn a_message_whose_origin_excludes_the_work_queue_stays_even_without_other_known
 
 #[test]
 fn delayed_message_has_the_same_cause_id_without_a_pipeline_and_keeps_its_delivery_key() {
-    let cause =
-        Cause::of(&message(&delayed()), &PipelineQueues { routes: routes(), ..PipelineQueues::default() });
+    let cause = Cause::read(
+        &message(&delayed()),
+        FailureContext::built_in(&PipelineQueues { routes: routes(), ..PipelineQueues::default() }),
+    );
     assert_eq!(cause.summary(), "no error recorded");
     assert_eq!(
         moved(shared(), &json!({"select": {"causes": [cause.id()]}}), &delayed()).routing_key,

@@ -3,7 +3,6 @@
 mod client;
 #[path = "../../support/readable_queue.rs"]
 mod readable_queue;
-mod released_wrappers;
 mod replay;
 mod replay_plan;
 #[path = "../../support/replay_queues.rs"]

@@ -76,7 +76,6 @@ const NO_ROUTING_KEY: &str = "(none)";
 
 impl Cause {
     /// The cause of a dead letter.
-    #[doc(hidden)]
     pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
         Self::with_text(message, context, context.frameworks.error_message(message).as_deref())
     }
@@ -143,7 +142,6 @@ impl Cause {
     }
 
     /// The pattern of the error message as users see it, without credentials.
-    #[doc(hidden)]
     pub fn shown_pattern(&self) -> Option<String> {
         match self {
             Self::Error { pattern, .. } => pattern.as_deref().map(|text| mask_secrets(text).into_owned()),
@@ -152,7 +150,6 @@ impl Cause {
     }
 
     /// The queue whose redrive policy has moved the messages.
-    #[doc(hidden)]
     pub fn source_queue(&self) -> Option<&str> {
         match self {
             Self::Unreported { reason: Some(reason), routing_key, .. }
@@ -165,7 +162,6 @@ impl Cause {
     }
 
     /// The summary, with the routing key if no error was reported.
-    #[doc(hidden)]
     pub fn summary_with_key(&self) -> String {
         if let Some(queue) = self.source_queue() {
             return format!("{}, from {queue}", self.summary());
@@ -181,7 +177,6 @@ impl Cause {
     }
 
     /// Adds the message type too. Only for users who may read the properties of the messages.
-    #[doc(hidden)]
     pub fn summary_with_properties(&self) -> String {
         match self {
             Self::Unreported { message_type: Some(name), .. } => {

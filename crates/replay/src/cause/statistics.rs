@@ -67,19 +67,13 @@ pub struct CauseSummary {
 /// A variant and its messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VariantSummary {
-    #[doc(hidden)]
     pub id: String,
     /// Error text, which no status may contain.
-    #[doc(hidden)]
     pub label: String,
-    #[doc(hidden)]
     pub inner_type: Option<String>,
-    #[doc(hidden)]
     pub count: u64,
     /// The first and the last failure, in seconds since 1970.
-    #[doc(hidden)]
     pub times: Option<(u64, u64)>,
-    #[doc(hidden)]
     pub example: CauseExample,
 }
 

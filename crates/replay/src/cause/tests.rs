@@ -3,6 +3,7 @@
 use rstest::rstest;
 
 use super::*;
+use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Properties};
@@ -44,7 +45,11 @@ fn cause_is_first_seen_at_its_first_own_failure(#[case] deaths: &[(&str, &str, u
 }
 
 fn variant(message: &Message) -> CauseVariant {
-    CauseVariant::of(message, &Cause::of(message, &PipelineQueues::default()))
+    CauseVariant::read(
+        message,
+        &Cause::read(message, FailureContext::built_in(&PipelineQueues::default())),
+        FrameworkTable::BUILT_IN,
+    )
 }
 
 fn groups(texts: impl IntoIterator<Item = String>) -> Vec<CauseGroup> {

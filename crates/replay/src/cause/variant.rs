@@ -30,7 +30,6 @@ pub struct CauseVariant {
 
 impl CauseVariant {
     /// The variant of a dead letter with this cause.
-    #[doc(hidden)]
     pub fn read(message: &Message, cause: &Cause, frameworks: &FrameworkTable) -> Self {
         Self::with_text(message, cause, &cause.id(), frameworks.error_message(message).as_deref(), frameworks)
     }

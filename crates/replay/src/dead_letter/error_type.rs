@@ -49,13 +49,12 @@ pub(crate) fn first_word(text: &str) -> Option<String> {
 mod tests {
     use super::*;
     use crate::message::{HeaderTable, HeaderValue, Properties};
-    use crate::released::built_in_frameworks::error_type;
 
     fn found(headers: &[(&str, &str)]) -> Option<String> {
         let headers: HeaderTable =
             headers.iter().map(|(name, text)| ((*name).to_owned(), HeaderValue::from(*text))).collect();
         let properties = Properties { headers: Some(headers), ..Properties::default() };
-        error_type(&Message { properties, ..Message::default() })
+        FrameworkTable::BUILT_IN.error_type(&Message { properties, ..Message::default() })
     }
 
     #[test]
@@ -87,8 +86,8 @@ mod tests {
         let mut message = Message::default();
         message.properties.kind = Some("EasyNetQ.SystemMessages.Error, EasyNetQ".to_owned());
         message.body = br#"{"Exception": "System.FormatException: bad\n   at A.B()"}"#.to_vec();
-        assert_eq!(error_type(&message).as_deref(), Some("System.FormatException"));
+        assert_eq!(FrameworkTable::BUILT_IN.error_type(&message).as_deref(), Some("System.FormatException"));
         message.body = b"{}".to_vec();
-        assert_eq!(error_type(&message), None);
+        assert_eq!(FrameworkTable::BUILT_IN.error_type(&message), None);
     }
 }

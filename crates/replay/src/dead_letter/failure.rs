@@ -38,7 +38,6 @@ pub struct Failure {
 
 impl Failure {
     /// Reads the headers of a message.
-    #[doc(hidden)]
     pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
         let Some(RecordedFailure { queue, reason }) =
             broker_rules::recorded_failure(message, context.frameworks, context.queues.subject_routes())

@@ -61,7 +61,6 @@ impl PipelineQueues {
     }
 
     /// What the routes show about the queue that is read. Empty if they were not read.
-    #[doc(hidden)]
     pub fn queue_routes(&self) -> QueueRoutes {
         self.routes.as_ref().map(|routes| routes.of_queue().clone()).unwrap_or_default()
     }
@@ -71,7 +70,6 @@ impl PipelineQueues {
     }
 
     /// Where its exchange would route a message now. `None` unless an alternate exchange has collected the message.
-    #[doc(hidden)]
     pub fn collected_route(&self, message: &Message) -> Option<CurrentRoute> {
         self.routes.as_ref()?.collected_route(message)
     }

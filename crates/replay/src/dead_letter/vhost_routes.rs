@@ -78,7 +78,6 @@ impl VhostRoutes {
     }
 
     /// For a broker that reports the work queues of a DLQ itself. These routes attribute no message.
-    #[doc(hidden)]
     pub fn without_exchanges(dlq: &str, routes: QueueRoutes) -> Self {
         Self { of_queue: routes.into(), ..Self::new(Observed::default(), dlq) }
     }
@@ -98,12 +97,10 @@ impl VhostRoutes {
         })
     }
 
-    #[doc(hidden)]
     pub fn with_subjects(self, by_subject: Vec<SubjectRoute>) -> Self {
         Self { by_subject, ..self }
     }
 
-    #[doc(hidden)]
     pub fn with_clients(self, clients: QueueClients) -> Self {
         Self { clients, ..self }
     }

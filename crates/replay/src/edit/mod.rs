@@ -83,17 +83,13 @@ pub struct EditPreview {
 #[serde(rename_all = "camelCase")]
 pub struct EditRecord {
     /// The fingerprint of the published message.
-    #[doc(hidden)]
     pub fingerprint: String,
     /// Only with a patch, which needs `allowBody`: a hash lets its reader verify a guessed body.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub original_body_sha256: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub edited_body_sha256: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub originals_queue: Option<String>,
 }
 
@@ -101,10 +97,8 @@ pub struct EditRecord {
 #[derive(Debug)]
 pub struct AppliedEdit {
     /// The copy for the queue of originals.
-    #[doc(hidden)]
     pub original: Option<Outgoing>,
     /// `None` if the edit has no changes, and for a discard.
-    #[doc(hidden)]
     pub changes: Option<AppliedChanges>,
 }
 

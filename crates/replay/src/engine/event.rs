@@ -6,7 +6,7 @@ use super::options::DrainedRead;
 use super::outcome::Checkpoint;
 use crate::message::fingerprint::Fingerprint;
 use crate::selection::message_groups::GroupKey;
-use crate::settings::{KeptReason, Limits, ReplayControls, RunFence};
+use crate::settings::KeptReason;
 
 /// Identifies a message from its delivery until it is acknowledged or requeued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -71,19 +71,6 @@ impl DeliveredMessage {
     pub fn new(tag: Tag, bytes: u64, action: MessageAction) -> Self {
         Self { tag, bytes, action, label: MessageLabel::default(), fingerprint: None, group: None }
     }
-}
-
-/// The initial state of the engine.
-#[derive(Clone, Debug)]
-pub struct Setup {
-    /// The limits of the run.
-    pub limits: Limits,
-    /// Pace, guard and pause at the start.
-    pub controls: ReplayControls,
-    /// The checkpoint of an earlier worker.
-    pub checkpoint: Option<Checkpoint>,
-    /// The ready messages when the run was planned. With the fence this gives the usual arrival rate.
-    pub planned: Option<RunFence>,
 }
 
 /// What the driver reports.
@@ -162,7 +149,6 @@ pub struct TargetQueueState {
 
 impl TargetQueueState {
     /// A queue that does not exist has no room and no consumers.
-    #[doc(hidden)]
     pub const MISSING: Self = Self { ready: u64::MAX, consumers: 0 };
 }
 

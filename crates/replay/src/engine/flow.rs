@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, MessageLabel, Tag};
 use super::kept_originals::{KeptOriginal, KeptOriginals};
-use super::ledger::{AcknowledgedMessages, LedgerSlot, MAX_SINGLE_ACKS, MessageState};
+use super::ledger::{AcknowledgedMessages, LedgerSlot, MessageState};
 use super::notice::PassNotice;
 use super::options::EngineOptions;
 use super::outbox::Outbox;
@@ -200,14 +200,7 @@ impl Flow {
 
     /// Acknowledges recorded messages in batches, because each acknowledgement is a Raft command of a quorum queue.
     /// Waits while a consumer is being cancelled: an acknowledgement would let the broker deliver another message.
-    pub(super) fn acknowledge(
-        &mut self,
-        window: u32,
-        options: &EngineOptions,
-        pass: &mut Pass,
-        outbox: &mut Outbox,
-        now: Duration,
-    ) {
+    pub(super) fn acknowledge(&mut self, window: u32, pass: &mut Pass, outbox: &mut Outbox, now: Duration) {
         let Some(since) = self.recorded_since else { return };
         if self.flushing.is_some() || pass.consumer.state == ConsumerState::Cancelling {
             return;
@@ -216,8 +209,7 @@ impl Flow {
         if pass.ledger.recorded() < batch && !outbox.is_due(since + ACK_DELAY, now) {
             return;
         }
-        let singles = if options.has_unbatched_acks { MAX_SINGLE_ACKS } else { usize::MAX };
-        let acked = pass.ledger.acks(singles, pass.ack_limit(), &mut outbox.commands);
+        let acked = pass.ledger.acks(pass.ack_limit(), &mut outbox.commands);
         // The total is 0 if all recorded messages are behind one that is still in flight, or above the limit.
         if acked.total() > 0 {
             self.recorded_since = (pass.ledger.recorded() > 0).then_some(now);

@@ -4,10 +4,6 @@ use std::collections::VecDeque;
 
 use super::event::{EngineCommand, MessageLabel, Tag};
 
-/// A channel sends 32 commands to a quorum queue and buffers further ones. Buffered acknowledgements are lost if the
-/// channel closes, so a flush of unbatched acknowledgements must stay below that number.
-pub(super) const MAX_SINGLE_ACKS: usize = 16;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MessageState {
     /// Selected, and not published yet.
@@ -146,11 +142,10 @@ impl Ledger {
     }
 
     /// Acknowledges recorded messages. A contiguous prefix takes one acknowledgement with `multiple`. Messages behind a
-    /// held or refused message are acknowledged individually, `singles` at a time: the refused message may need the space
+    /// held or refused message are acknowledged individually: the refused message may need the space
     /// that they occupy. Messages behind one that is still in flight wait for it.
     pub(super) fn acks(
         &mut self,
-        mut singles: usize,
         limit: Option<AckLimit>,
         commands: &mut Vec<EngineCommand>,
     ) -> AcknowledgedMessages {
@@ -159,7 +154,7 @@ impl Ledger {
             let count = acked.total();
             let most =
                 limit.filter(|limit| limit.channel == index).map_or(usize::MAX, |limit| limit.messages);
-            channel.acks(index, most, &mut singles, &mut acked, commands);
+            channel.acks(index, most, &mut acked, commands);
             self.unacked -= acked.total() - count;
             channel.unacked -= acked.total() - count;
         }
@@ -180,7 +175,6 @@ impl LedgerChannel {
         &mut self,
         index: u16,
         mut most: usize,
-        singles: &mut usize,
         acked: &mut AcknowledgedMessages,
         commands: &mut Vec<EngineCommand>,
     ) {
@@ -208,8 +202,7 @@ impl LedgerChannel {
         self.recorded.retain(|number| *number >= first);
         let front = self.slots.front().map(|slot| slot.state);
         if matches!(front, Some(MessageState::Held | MessageState::Waiting)) {
-            let now = self.recorded.len().min(*singles).min(most);
-            *singles -= now;
+            let now = self.recorded.len().min(most);
             for number in self.recorded.drain(..now) {
                 let slot = usize::try_from(number - first).ok().and_then(|at| self.slots.get_mut(at));
                 if let Some(slot) = slot {

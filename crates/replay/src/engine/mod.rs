@@ -38,7 +38,7 @@ use std::time::Duration;
 
 pub use event::{
     CommandNumber, DeliveredMessage, EngineCommand, EngineEvent, MessageAction, MessageLabel, ReturnCount,
-    Setup, Tag, TargetQueueState,
+    Tag, TargetQueueState,
 };
 pub use flow::CONFIRM_TIMEOUT;
 pub(crate) use moving::PassPermit;

@@ -99,7 +99,7 @@ impl Engine {
         }
         let window = self.rate.pace().window;
         self.flow.record(window, &mut self.outbox, now);
-        self.flow.acknowledge(window, &self.options, &mut self.pass, &mut self.outbox, now);
+        self.flow.acknowledge(window, &mut self.pass, &mut self.outbox, now);
     }
 
     /// Whether the next message may be published now. If so, it is counted against the rate limit.

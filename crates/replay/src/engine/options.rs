@@ -10,8 +10,6 @@ pub struct EngineOptions {
     pub extent: ReadExtent,
     /// The ready messages when the run was planned.
     pub depth_at_plan: Option<RunFence>,
-    /// Set for the drivers of released versions, which pass each acknowledgement to the queue on its own.
-    pub has_unbatched_acks: bool,
     /// The messages of an exact plan, including moved ones.
     pub planned: Option<u64>,
     /// The messages that a read before the run has requeued, at most. A pass receives all of them before it ends.

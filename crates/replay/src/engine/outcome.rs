@@ -82,18 +82,6 @@ pub enum RunEnd {
     Interrupted,
 }
 
-/// The current activity of a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Activity {
-    /// Messages move.
-    #[default]
-    Running,
-    /// The run is paused for this reason.
-    Paused(String),
-    /// The replay guard is testing with a few messages.
-    Canary,
-}
-
 /// How a run ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReplayOutcome {

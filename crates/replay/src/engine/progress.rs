@@ -32,7 +32,7 @@ impl RunProgress {
             limits,
             extent: options.extent,
             planned: options.planned,
-            overlaps_consumers: !options.has_unbatched_acks && options.extent != ReadExtent::UntilDrained,
+            overlaps_consumers: options.extent != ReadExtent::UntilDrained,
             fence: None,
             counts: Counts::default(),
             estimate: FenceEstimate::default(),

@@ -100,7 +100,6 @@ pub(crate) fn identifying_items(properties: &Properties) -> &[HeaderValue] {
 
 impl Properties {
     /// All headers except the reserved one.
-    #[doc(hidden)]
     pub fn shown_headers(&self) -> impl Iterator<Item = (&String, &HeaderValue)> {
         self.headers.iter().flatten().skip(has_reserved_header(self).into())
     }

@@ -16,7 +16,7 @@ pub const FINGERPRINT_PATTERN: &str = "^[bcdfghj-np-t]{16}$";
 /// A hash of a message as its queue delivers it: exchange, routing key, properties, headers and body, without the
 /// broker's delivery counters. Equal messages have the same fingerprint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Fingerprint(#[doc(hidden)] pub u64);
+pub struct Fingerprint(pub u64);
 
 impl Fingerprint {
     /// The fingerprint of a message that was not edited since it was read.

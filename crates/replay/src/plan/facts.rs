@@ -55,7 +55,6 @@ pub struct QueueFacts {
 impl QueueFacts {
     /// Lists of queues show an unknown type as a stream, so that Redrive declares nothing on it. A reader treats it as
     /// a classic queue.
-    #[doc(hidden)]
     pub fn correct_unknown_type(&mut self, read: &ReadFacts) {
         if self.kind == QueueKind::Stream && !read.is_stream {
             self.kind = QueueKind::Classic;

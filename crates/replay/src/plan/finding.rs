@@ -25,28 +25,23 @@ pub struct PreflightFinding {
 }
 
 impl PreflightFinding {
-    #[doc(hidden)]
     pub fn new(severity: PreflightSeverity, code: FindingCode, message: String) -> Self {
         Self { severity, check: code.as_str(), message }
     }
 
-    #[doc(hidden)]
     pub fn error(code: FindingCode, message: String) -> Self {
         Self::new(PreflightSeverity::Error, code, message)
     }
 
-    #[doc(hidden)]
     pub fn warning(code: FindingCode, message: String) -> Self {
         Self::new(PreflightSeverity::Warning, code, message)
     }
 
-    #[doc(hidden)]
     pub fn info(code: FindingCode, message: String) -> Self {
         Self::new(PreflightSeverity::Info, code, message)
     }
 
     /// Whether the check could not read what it needs.
-    #[doc(hidden)]
     pub fn is_inconclusive(&self) -> bool {
         FindingCode::from_name(self.check).is_some_and(FindingCode::is_inconclusive)
     }

@@ -62,7 +62,6 @@ pub struct PlanInput<'a> {
 
 impl PlannedReplay {
     /// Makes a plan. `ready` is the depth of the replayed queue, and `summary` is missing if the queue was not read.
-    #[doc(hidden)]
     pub fn with_findings(
         request: &PlanInput<'_>,
         ready: Option<u64>,

@@ -8,11 +8,12 @@ use super::messages::MAX_EXACT_PLAN;
 use crate::cause::Cause;
 use crate::dead_letter::compatibility::CompatibilityRules;
 use crate::dead_letter::failure::Failure;
+use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::{Wire, header, replays};
+use crate::framework::FrameworkTable;
 use crate::message::fingerprint::{FINGERPRINT_PATTERN, Fingerprint};
 use crate::message::{HeaderValue, Message, Outgoing, Properties};
-use crate::released::built_in_frameworks;
 use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifier};
 use crate::selection::{CompiledSelection, Criteria};
 use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
@@ -175,7 +176,12 @@ fn cut_off_counts_ages_from_the_plan_and_leaves_later_failures() {
 fn set_aside_keeps_cause_reason_age_and_replay_count(#[case] dead: Message) {
     let queues = PipelineQueues { work_queue: Some("orders".to_owned()), ..PipelineQueues::default() };
     let facts = |one: &Message| {
-        (Cause::of(one, &queues), Failure::of(one, &queues), built_in_frameworks::time(one), replays(one))
+        (
+            Cause::read(one, FailureContext::built_in(&queues)),
+            Failure::read(one, FailureContext::built_in(&queues)),
+            FrameworkTable::BUILT_IN.failure_time(one),
+            replays(one),
+        )
     };
     assert_eq!(facts(&set_aside(set_aside(dead.clone()))), facts(&dead));
 }

@@ -103,7 +103,6 @@ impl RetryBreaker {
     }
 
     /// As [`Self::closes`], while messages are still retried.
-    #[doc(hidden)]
     pub fn would_close(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
         let recent = traffic.observed(0, thresholds.pattern(self.failed_tests)).find(|window| window.is_long);
         let Some((window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {

@@ -101,7 +101,6 @@ impl Expression {
         Ok(Self { program, env: SharedEnvironment(Arc::new(env)), uses, length: source.len() as u64 })
     }
 
-    #[doc(hidden)]
     pub fn variables(&self) -> ExpressionVariables {
         ExpressionVariables {
             headers: self.uses.headers,
@@ -111,7 +110,6 @@ impl Expression {
     }
 
     /// Whether `bodyType` can give this string.
-    #[doc(hidden)]
     pub fn is_type_name(text: &str) -> bool {
         FieldType::ALL.iter().any(|kind| kind.name() == text)
     }

@@ -82,7 +82,6 @@ pub struct Criteria {
 impl Criteria {
     /// Whether a replay to consumers must leave this original of an edited message. A fingerprint does not ask for an
     /// original, because the console and searches select whole queues by fingerprints.
-    #[doc(hidden)]
     pub fn leaves_superseded(&self, message: &Message) -> bool {
         message.properties.header(SUPERSEDED).is_some() && !self.headers.contains_key(SUPERSEDED)
     }
@@ -102,7 +101,6 @@ impl Criteria {
             && self.failed_after.is_none_or(|first| failed >= first)
     }
 
-    #[doc(hidden)]
     pub fn selects_by_time(&self) -> bool {
         self.older_than.or(self.newer_than).is_some() || self.failed_after.or(self.failed_before).is_some()
     }

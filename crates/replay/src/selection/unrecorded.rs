@@ -18,7 +18,6 @@ pub fn earliest_failure(message: &Message) -> Option<u64> {
 
 impl Criteria {
     /// Why the selection leaves out a message that has only its time of sending. Continues "because".
-    #[doc(hidden)]
     pub fn explain_unrecorded_time(&self, fence: RunFence) -> String {
         let before_fence =
             |age: Duration| fence.timestamp().as_second().saturating_sub_unsigned(age.as_secs());
@@ -40,7 +39,6 @@ impl Criteria {
 
     /// Whether a failure is in the selected period, by its `time` or else by [`earliest_failure`]. `None` if neither
     /// decides that.
-    #[doc(hidden)]
     pub fn fits_period(&self, time: Option<u64>, earliest: Option<u64>, fence: RunFence) -> Option<bool> {
         let to_timestamp = |second: u64| Timestamp::from_second(second.cast_signed()).ok();
         if let Some(failed) = time.and_then(to_timestamp) {

@@ -35,7 +35,6 @@ pub enum ReplayTarget {
 
 impl ReplayTarget {
     /// The one queue that messages reach, if that is known. `routes` are the queues that the target reaches.
-    #[doc(hidden)]
     pub fn only_queue(&self, routes: &[String]) -> Option<String> {
         match (self, routes) {
             (Self::Queue(name), _) | (_, [name]) => Some(name.clone()),
@@ -132,7 +131,6 @@ pub struct RunGuard {
 
 impl RunGuard {
     /// Whether the results of moved messages decide when further ones may move.
-    #[doc(hidden)]
     pub fn waits_for_evidence(&self) -> bool {
         self.require_consumers && !self.wait_for_returns.is_zero()
     }
@@ -206,12 +204,10 @@ pub struct RunFence {
 }
 
 impl RunFence {
-    #[doc(hidden)]
     pub fn at(count: u64, time: Timestamp) -> Self {
         Self { count, time: to_epoch_millis(time) }
     }
 
-    #[doc(hidden)]
     pub fn timestamp(self) -> Timestamp {
         from_epoch_millis(self.time)
     }

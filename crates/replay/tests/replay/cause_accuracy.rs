@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flate2::read::GzDecoder;
 use redrive_replay::cause::{Cause, CauseVariant};
+use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::framework::FrameworkTable;
 use redrive_replay::message::{Message, Properties};
 use serde_json::{Deserializer, Value};
 
@@ -20,10 +22,13 @@ fn variants_match_most_faults_of_five_runtimes() {
         let headers = headers.map(|(name, text)| (name.clone(), text.as_str().unwrap().into())).collect();
         let properties = Properties { headers: Some(headers), ..Properties::default() };
         let message = Message { properties, ..Message::default() };
-        let cause = Cause::of(&message, &PipelineQueues::default());
+        let cause = Cause::read(&message, FailureContext::built_in(&PipelineQueues::default()));
         faults.entry(sample["cause"].to_string()).or_default().insert(index);
         causes.entry(cause.id()).or_default().insert(index);
-        variants.entry(CauseVariant::of(&message, &cause).id).or_default().insert(index);
+        variants
+            .entry(CauseVariant::read(&message, &cause, FrameworkTable::BUILT_IN).id)
+            .or_default()
+            .insert(index);
     }
     let [missed_by_causes, missed_by_variants] = [causes, variants].map(|groups| {
         let missed = faults.iter().filter(|(_, samples)| groups.values().all(|group| group != *samples));

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive_replay::cause::Cause;
+use redrive_replay::cause::message_statistics::MessageStatistics;
+use redrive_replay::cause::{Cause, CauseVariant};
+use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::inspection::export::ExportRules;
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
 use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
-use redrive_replay::released::built_in_frameworks;
-use redrive_replay::released::export::ExportedMessage;
-use redrive_replay::released::statistics::MessageStatistics;
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -32,7 +32,7 @@ fn message(headers: &Value) -> Message {
 }
 
 fn cause(headers: &Value) -> Cause {
-    Cause::of(&message(headers), &PipelineQueues::default())
+    Cause::read(&message(headers), FailureContext::built_in(&PipelineQueues::default()))
 }
 
 fn error(error_type: Option<&str>, pattern: &str) -> Cause {
@@ -104,7 +104,7 @@ fn error_is_read_from_an_easynetq_envelope_and_from_a_message_header_alone() {
         Message { body: json!({"Exception": DOTNET}).to_string().into(), ..Message::default() };
     envelope.properties.kind = Some("EasyNetQ.SystemMessages.Error, EasyNetQ".to_owned());
     assert_eq!(
-        Cause::of(&envelope, &PipelineQueues::default()),
+        Cause::read(&envelope, FailureContext::built_in(&PipelineQueues::default())),
         error(Some("Shop.NotFound"), "Order <*> not found")
     );
     let spring = cause(&json!({"x-exception-message": TEXT}));
@@ -162,7 +162,7 @@ fn messages_without_an_error_are_grouped_by_reason_key_and_type() {
 #[case::wolverine(json!({"exception-type": "E", "attempts": "3"}), Some(3))]
 #[case::unknown(json!({"attempts": "3"}), None)]
 fn attempts_are_counted(#[case] headers: Value, #[case] attempts: Option<u64>) {
-    assert_eq!(built_in_frameworks::attempts(&message(&headers), &PipelineQueues::default()), attempts);
+    assert_eq!(FailureContext::built_in(&PipelineQueues::default()).attempts(&message(&headers)), attempts);
 }
 
 /// `docs/reference/benchmarks.md` has these figures.
@@ -187,7 +187,9 @@ fn real_errors_of_four_languages_form_about_one_group_for_each_cause() {
 
 #[test]
 fn largest_cause_is_found_when_causes_exceed_the_counter_limit() {
-    let mut statistics = MessageStatistics::new(PipelineQueues::default(), &["tenant".to_owned()], 0);
+    let queues = PipelineQueues::default();
+    let mut statistics =
+        MessageStatistics::for_queue(FailureContext::built_in(&queues), &["tenant".to_owned()], 0);
     for number in 0..9_000 {
         let headers = match number % 3 {
             0 => json!({"x-error-type": "Large", "tenant": if number % 300 == 150 { "b" } else { "a" }}),
@@ -222,11 +224,9 @@ fn an_export_keeps_values_that_json_has_no_type_for() {
     let mut message = Message { body: vec![0xff, 0], ..Message::default() };
     message.properties.headers =
         Some(HeaderTable::from([("all".to_owned(), HeaderValue::Array(values.to_vec()))]));
-    let line = json!(ExportedMessage::new(
-        message,
-        &error(None, ""),
-        &ExportRules { headers: None, with_bodies: true }
-    ));
+    let variant = CauseVariant::read(&message, &error(None, ""), FrameworkTable::BUILT_IN);
+    let rules = ExportRules { headers: None, with_bodies: true };
+    let line = json!(ExportedMessage::of_variant(message, &variant, &rules, FrameworkTable::BUILT_IN));
     let expected = json!([{"base64": "aGk="}, {"base64": "/w=="}, {"timestamp": 5}, {"decimal": "10.50"}, "NaN", i64::MIN, true, "17", null]);
     assert_eq!((&line["headers"]["all"], &line["body"]), (&expected, &json!({"base64": "/wA="})));
 }

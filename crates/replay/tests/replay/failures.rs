@@ -1,9 +1,10 @@
 //! Where, why and when a message has failed, as brokers and libraries write it.
 
 use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::framework::FrameworkTable;
 use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
-use redrive_replay::released::built_in_frameworks;
 use rstest::rstest;
 
 /// 2026-01-02T10:00:00Z.
@@ -54,7 +55,7 @@ fn failure_reason_and_queue_are_read_from_deaths_and_headers(
     #[case] reason: Option<&str>,
     #[case] is_foreign: bool,
 ) {
-    let failure = Failure::of(&message(headers, deaths), &orders());
+    let failure = Failure::read(&message(headers, deaths), FailureContext::built_in(&orders()));
     assert_eq!(
         (failure.reason.as_deref(), failure.is_foreign(&orders())),
         (reason, is_foreign),
@@ -68,8 +69,8 @@ fn failure_reason_and_queue_are_read_from_deaths_and_headers(
 #[case("failed-at", "2026-01-02T11:00:00.0000000+01:00")]
 #[case("timestamp_in_ms", "1767348000123")]
 fn failure_time_is_read_from_framework_headers(#[case] name: &str, #[case] value: &str) {
-    assert_eq!(built_in_frameworks::time(&message(&[(name, value)], &[])), Some(TIME));
-    assert_eq!(built_in_frameworks::time(&message(&[(name, "yesterday")], &[])), None);
+    assert_eq!(FrameworkTable::BUILT_IN.failure_time(&message(&[(name, value)], &[])), Some(TIME));
+    assert_eq!(FrameworkTable::BUILT_IN.failure_time(&message(&[(name, "yesterday")], &[])), None);
 }
 
 #[rstest]
@@ -81,7 +82,7 @@ fn failure_time_is_read_from_framework_headers(#[case] name: &str, #[case] value
 fn publisher_timestamp_is_read_in_any_unit(#[case] timestamp: u64, #[case] expected: Option<u64>) {
     let mut message = Message::default();
     message.properties.timestamp = Some(timestamp);
-    assert_eq!(built_in_frameworks::time(&message), expected);
+    assert_eq!(FrameworkTable::BUILT_IN.failure_time(&message), expected);
 }
 
 #[rstest]

@@ -8,5 +8,4 @@ mod engine;
 mod failures;
 mod plans;
 mod preflight;
-mod released_wrappers;
 mod rewriting;

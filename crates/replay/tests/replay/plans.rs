@@ -1,4 +1,4 @@
-//! Findings and plans from given facts, by the same steps as the plan of a replay worker.
+//! Findings from given facts, by the same steps as the plan of a replay worker.
 
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounts;
@@ -6,7 +6,6 @@ use redrive_replay::plan::facts::{PreflightFacts, TargetFacts};
 use redrive_replay::plan::preflight::{
     PlannedRead, PreflightFinding, RequestedRun, object_findings, with_message_findings,
 };
-use redrive_replay::plan::{PlanInput, PlannedReplay};
 use redrive_replay::settings::RunGuard;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_topology::read_safety::ReadRefusal;
@@ -29,16 +28,6 @@ pub(super) fn findings_of(
     with_message_findings(of_objects, read, asked, summary, SettingNames::Fields)
 }
 
-pub(super) fn plan_of(
-    input: &PlanInput<'_>,
-    facts: &PreflightFacts,
-    refusals: &[ReadRefusal],
-    summary: Option<SelectionCounts>,
-) -> PlannedReplay {
-    let findings = findings_of(facts, refusals, input.asked, input.guard, summary.as_ref());
-    PlannedReplay::with_findings(input, ready(facts), facts.target.routes(), findings, summary)
-}
-
-fn ready(facts: &PreflightFacts) -> Option<u64> {
+pub(super) fn ready(facts: &PreflightFacts) -> Option<u64> {
     facts.from_queue.as_ref()?.ready
 }

@@ -315,20 +315,6 @@ fn findings_about_messages_include_their_counts() {
 }
 
 #[test]
-#[allow(deprecated, reason = "only the released function has this finding")]
-fn released_findings_report_a_target_that_the_selection_would_overfill() {
-    let nearly = with_target(|queue| (queue.max_length, queue.rejects) = (Some(120), true));
-    let asks = |matching| {
-        let summary = SelectionCounts { matching, ..SelectionCounts::default() };
-        redrive_replay::released::preflight::findings(&nearly, &asked(), &guard(), Some(&summary))
-            .iter()
-            .any(|finding| finding.check == "TargetFills")
-    };
-    assert!(!asks(20));
-    assert!(asks(21));
-}
-
-#[test]
 fn headers_that_nearly_fill_a_frame_are_reported() {
     let asks = |largest_headers, frame_max| {
         let summary = SelectionCounts { largest_headers, ..SelectionCounts::default() };

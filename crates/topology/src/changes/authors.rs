@@ -82,12 +82,6 @@ impl ChangeAuthors {
         self.of(&BrokerChange::PolicySet(name.to_owned()).to_string())
     }
 
-    /// The user who made the latest change to any of the selected objects.
-    pub(crate) fn of_any(&self, is_selected: impl Fn(&str) -> bool) -> Option<String> {
-        let selected = self.last.iter().filter(|(object, _)| is_selected(object));
-        selected.max_by_key(|(_, (_, change))| *change).map(|(_, (user, _))| user.name.to_string())
-    }
-
     /// Forgets all authors.
     pub fn clear(&mut self) {
         self.last = HashMap::new();
@@ -164,18 +158,6 @@ mod tests {
         authors.record(&deleted("limits", "bob"));
         assert_eq!(authors.of_policy("limits").as_deref(), Some("eve"));
         assert_eq!(authors.of_policy("other"), None);
-    }
-
-    #[test]
-    #[allow(deprecated, reason = "tests a released method")]
-    fn policy_author_is_found_by_the_quoted_name_in_a_message() {
-        let mut authors = crate::released::changes::ChangeAuthors::default();
-        authors.record(&event(BrokerChange::PolicySet("wild\"card".to_owned()), "eve"));
-        authors.record(&event(BrokerChange::PolicySet("card".to_owned()), "bob"));
-        let text = "policy \"wild\\\"card\" sets expires to 60000, which deletes the queue";
-        assert_eq!(authors.of_policy_in(text).as_deref(), Some("eve"));
-        assert_eq!(authors.of_policy_in("operator policy \"card\" sets it").as_deref(), Some("bob"));
-        assert_eq!(authors.of_policy_in("policy \"other\""), None);
     }
 
     #[test]

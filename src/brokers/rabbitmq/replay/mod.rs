@@ -31,9 +31,7 @@ mod vhost_routes;
 mod writer_lock;
 
 pub(super) use self::queue_counter::count_remaining;
-pub(crate) use self::replay_exchange::ReplayExchange;
 pub use self::replayed_queue::ReplayedQueue;
-pub(crate) use self::session::SessionSettings;
 pub(super) use self::surroundings::{declare_replay_exchange, has_pipeline};
 pub(crate) use self::transfer::AmqpTransfer;
 pub(super) use self::writer_lock::WriterLock;

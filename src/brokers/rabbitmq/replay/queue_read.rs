@@ -56,7 +56,7 @@ const TRANSIT_TIME: Duration = Duration::from_millis(200);
 
 /// What to read.
 #[derive(Clone, Copy)]
-pub struct QueueRead<'a> {
+pub(crate) struct QueueRead<'a> {
     /// A connection into the vhost that nothing else uses for publishing.
     pub connection: &'a ReadingConnection,
     /// The endpoint of that connection.

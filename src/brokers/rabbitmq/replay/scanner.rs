@@ -34,10 +34,10 @@ use crate::brokers::interface::{
 use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, outages, stream};
 
 /// The consumer timeout that a scan requests, if the broker supports that.
-pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
+pub(crate) const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
 
 /// A connection that holds the lock on a queue.
-pub struct Scanner {
+pub(crate) struct Scanner {
     from: ReplayedQueue,
     connection: Arc<ReadingConnection>,
     management: Management,
@@ -103,7 +103,7 @@ impl Scanner {
 
     /// Reads further facts over the same connection.
     #[must_use]
-    pub fn preflight(&self) -> PreflightReader<'_> {
+    pub(crate) fn preflight(&self) -> PreflightReader<'_> {
         self.from.preflight(&self.management, &self.connection)
     }
 

@@ -31,11 +31,6 @@ pub(crate) struct AmqpTransfer {
 }
 
 impl AmqpTransfer {
-    /// For the released `run`, which does not check exits.
-    pub(crate) fn unchecked(sessions: SessionSettings, target: Option<String>) -> Self {
-        Self { facts: TransferFacts::default(), sessions, target, exits: None }
-    }
-
     pub(in crate::brokers::rabbitmq) async fn prepare(
         from: ReplayedQueue,
         management: &Management,

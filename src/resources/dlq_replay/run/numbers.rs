@@ -17,7 +17,7 @@ const MAX_WAIT_FOR_RETURNS: Duration = Duration::from_secs(300);
 
 /// The default of `pace.messagesPerSecond`, unless the pipeline's `maxRate` is lower.
 pub(in super::super) const DEFAULT_RATE: i32 = 10;
-pub(crate) const MAX_RATE: i32 = 100_000;
+pub const MAX_RATE: i32 = 100_000;
 pub(in super::super) const DEFAULT_BATCH: i32 = 50;
 pub(in super::super) const DEFAULT_WINDOW: i32 = 500;
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex as Lock};
 use std::time::{Duration, Instant, SystemTime};
 
-use redrive::topology::model::{Arg, Args, Queue, QueueType};
+use redrive_topology::model::{Arg, Args, Queue, QueueType};
 
 use super::{
     Act, Background, Broker, Consumer, Lab, PATIENCE, Publisher, Seen, block_on, connect, delete_vhost, id,

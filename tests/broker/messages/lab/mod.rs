@@ -21,13 +21,13 @@ pub(crate) use consumer::{Act, Consumer, Seen, own_headers};
 pub(crate) use control::{Control, Lateness};
 pub(crate) use operator::Operator;
 pub(crate) use publisher::{Publisher, body_of, id, ids};
-use redrive::api::RetryPipelineSpec;
-use redrive::broker::{Management, amqp};
-use redrive::topology::model::Binding;
-use redrive::topology::spec::Identity;
-use redrive::topology::validate::{Pipeline, check_broker, validate};
+use redrive::brokers::rabbitmq::{Management, amqp};
+use redrive::resources::RetryPipelineSpec;
 pub(crate) use redrive_testkit::full::full;
 pub(crate) use redrive_testkit::patience::{PATIENCE, eventually, eventually_within};
+use redrive_topology::model::Binding;
+use redrive_topology::spec::Identity;
+use redrive_topology::validate::{Pipeline, check_broker, validate};
 use reqwest::Method;
 use serde_json::json;
 use tokio::sync::Mutex;
@@ -169,7 +169,7 @@ impl Lab {
     /// The number of messages in any state, for each queue. The totals are up to five seconds old.
     pub(crate) async fn counts(&self) -> BTreeMap<String, i64> {
         let observed = self.management.snapshot(&self.vhost).await.expect("a snapshot");
-        let count = |queue: &redrive::topology::observed::ObservedQueue| queue.totals.messages.unwrap_or(-1);
+        let count = |queue: &redrive_topology::observed::ObservedQueue| queue.totals.messages.unwrap_or(-1);
         observed.queues.iter().map(|(name, queue)| (name.clone(), count(queue))).collect()
     }
 

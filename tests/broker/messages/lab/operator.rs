@@ -5,16 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use redrive::broker::moving::move_all;
-use redrive::broker::{BrokerError, Endpoint, Management, amqp};
-use redrive::topology::diff::{ComparisonInput, Diff, diff};
-use redrive::topology::effective::PolicyIndex;
-use redrive::topology::model::Destination;
-use redrive::topology::names::OWNER_EXCHANGE;
-use redrive::topology::observed::{BrokerFacts, Observed};
-use redrive::topology::ownership::Inventory;
-use redrive::topology::plan::{Move, Step};
-use redrive::topology::validate::Pipeline;
+use redrive::brokers::interface::BrokerError;
+use redrive::brokers::rabbitmq::moving::move_all;
+use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
+use redrive_topology::diff::{ComparisonInput, Diff, diff};
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::model::Destination;
+use redrive_topology::names::OWNER_EXCHANGE;
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::{Move, Step};
+use redrive_topology::validate::Pipeline;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 

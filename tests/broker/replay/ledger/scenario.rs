@@ -1,7 +1,7 @@
 //! The target of one round, and what changes in it.
 
 use lapin::BasicProperties;
-use redrive::topology::model::QueueType::Classic;
+use redrive_topology::model::QueueType::Classic;
 use serde_json::json;
 
 use super::consumer::Behaviour;

@@ -3,12 +3,13 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use redrive_replay::engine::outcome::{Activity, ReplayOutcome};
+use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::settings::RunCanary;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::lab::{Setting, Start, failing_consumer, nothing_held};
+use super::report::RunReport;
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, eventually, in_vhost, throughout};
@@ -55,12 +56,7 @@ async fn returned_messages_pause_the_replay_and_a_failed_canary_stops_it(
         (guard.stop_on_return_percent, guard.sample, guard.min_returns) = (20, 50, 10);
         guard.canary = RunCanary { messages: 5, after: Duration::from_secs(5), tries: 1 };
         let mut worker = start.go(&vhost);
-        worker
-            .shows(
-                "a pause",
-                |report| matches!(&report.activity, Activity::Paused(why) if why.contains("failed again")),
-            )
-            .await;
+        worker.shows("a pause", |report| report.is_paused_for("failed again")).await;
         let moved = worker.counts().replayed;
         assert!(moved <= 60, "within the sample and one batch: {moved}");
         let (outcome, counts) = worker.finishes().await;
@@ -85,16 +81,11 @@ async fn successful_canary_resumes_the_replay(#[values(V43, V40)] version: Versi
         (guard.stop_on_return_percent, guard.sample, guard.min_returns) = (20, 50, 10);
         guard.canary = RunCanary { messages: 5, after: Duration::from_secs(5), tries: 3 };
         let mut worker = start.go(&vhost);
-        worker
-            .shows(
-                "a pause",
-                |report| matches!(&report.activity, Activity::Paused(why) if why.contains("failed again")),
-            )
-            .await;
+        worker.shows("a pause", |report| report.is_paused_for("failed again")).await;
         // The fix is rolled out: nothing fails any more.
         let closing = consumer.close(200, "OK".into());
         // The canary test can end before the broker confirms the close.
-        let testing = worker.shows("a test", |report| report.activity == Activity::Canary);
+        let testing = worker.shows("a test", |report| report.is_testing());
         tokio::join!(closing, testing).0.unwrap();
         worker.controls.send_modify(|controls| controls.pace.per_second = 1_000);
         let (outcome, counts) = worker.finishes().await;
@@ -112,11 +103,7 @@ async fn replay_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V4
         let mut start = Start::all(10).paced(200, 10);
         start.controls.guard.require_consumers = true;
         let mut worker = start.go(&vhost);
-        let paused = |what: &'static str| {
-            move |report: &crate::released::broker::replay::RunReport| {
-                matches!(&report.activity, Activity::Paused(why) if why.contains(what))
-            }
-        };
+        let paused = |what: &'static str| move |report: &RunReport| report.is_paused_for(what);
         worker.shows("a pause", paused("no consumer")).await;
         assert_eq!(vhost.ready(WORK).await, 0);
         worker.controls.send_modify(|controls| {
@@ -143,12 +130,7 @@ async fn no_message_leaves_the_dlq_while_the_audit_trail_fails(#[values(V43, V40
         let start = Start::all(50);
         start.memory.fails.store(true, Ordering::SeqCst);
         let mut worker = start.go(&vhost);
-        worker
-            .shows(
-                "a pause",
-                |report| matches!(&report.activity, Activity::Paused(why) if why.contains("audit")),
-            )
-            .await;
+        worker.shows("a pause", |report| report.is_paused_for("audit")).await;
         assert_eq!(worker.counts().replayed, 0);
         worker.memory.fails.store(false, Ordering::SeqCst);
         let memory = worker.memory.clone();
@@ -175,12 +157,7 @@ mod alone {
             // The watermark is restored even after a panic, because the alarm blocks every publisher on this broker.
             let mark = "set_vm_memory_high_watermark";
             let alarm = Setting::by(V43, &[mark, "absolute", "1MB"], &[mark, "absolute", "2GB"]);
-            worker
-                .shows(
-                    "a pause",
-                    |report| matches!(&report.activity, Activity::Paused(why) if why.contains("short of memory")),
-                )
-                .await;
+            worker.shows("a pause", |report| report.is_paused_for("short of memory")).await;
             let before = vhost.ready(WORK).await;
             // Without the pause thirty messages would move. One batch may have been in flight.
             throughout(3.0, "nothing moves", async || vhost.ready(WORK).await <= before + 10).await;

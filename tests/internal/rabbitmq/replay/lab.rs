@@ -19,9 +19,8 @@ use redrive_replay::message::{HeaderValue, Message, Outgoing};
 use redrive_replay::plan::messages::{PlanChecklist, PlannedMessages};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::policy::PartFacts;
-use redrive_replay::released::engine::to_run_end;
 use redrive_replay::results::returns::ReturnCriteria;
-use redrive_replay::run::{Part, PartState, Run};
+use redrive_replay::run::{Part, PartEnd, PartState, Run};
 use redrive_replay::selection::classifier::MessageClassifier;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::settings::{
@@ -32,12 +31,12 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
+use super::report::RunReport;
 use crate::brokers::interface::{BrokerError, ScanError, Transfer};
 use crate::brokers::rabbitmq::amqp;
 use crate::internal_tests::rabbitmq::client::{broker, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK};
 use crate::internal_tests::rabbitmq::support::{PATIENCE, Version, Vhost, eventually, guard};
-use crate::released::broker::replay::RunReport;
 use crate::replay_worker::clock;
 use crate::replay_worker::transfer::{
     AuditedFields, JournalError, MovedMessage, ReturnTracker, RunSteering, RunTransfer, SharedChecklist,
@@ -280,9 +279,10 @@ impl Start {
             journal: Some(&self.memory),
         };
         let driven = drive(run, transfer, &reports, steering).await;
-        match (to_run_end(&driven.parts[0]), driven.failure) {
-            (RunEnd::Interrupted, Some(ScanError::Broker(error))) => Err(error),
-            (end, _) => Ok(end),
+        match (driven.parts[0].end(), driven.failure) {
+            (Some(PartEnd::Ended(result)), _) => Ok(RunEnd::Finished(result.outcome.clone())),
+            (_, Some(ScanError::Broker(error))) => Err(error),
+            _ => Ok(RunEnd::Interrupted),
         }
     }
 }

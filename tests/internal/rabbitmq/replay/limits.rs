@@ -1,6 +1,6 @@
 //! Publishes that the broker itself refuses.
 
-use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
+use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 
@@ -81,7 +81,7 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
     worker.shows("messages moved", |report| report.counts.replayed >= 20).await;
     // The pause keeps the replay from publishing between the deletion and the new declaration.
     worker.controls.send_modify(|controls| controls.pause = Some("suspended".to_owned()));
-    worker.shows("a pause", |report| matches!(report.activity, Activity::Paused(_))).await;
+    worker.shows("a pause", |report| report.pause_reason().is_some()).await;
     crate::internal_tests::rabbitmq::support::eventually("nothing is under way", async || {
         vhost.ready(DLQ).await == 300 - u32::try_from(worker.counts().replayed).unwrap()
     })

@@ -11,6 +11,7 @@ mod loss;
 mod moves;
 mod odd;
 mod order;
+mod report;
 mod resources;
 mod rewritten;
 mod shared_queue;

@@ -3,7 +3,7 @@
 use futures::StreamExt;
 use lapin::options::{BasicConsumeOptions, BasicGetOptions};
 use lapin::types::FieldTable;
-use redrive_replay::engine::outcome::{Activity, ReplayOutcome};
+use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 
@@ -93,7 +93,7 @@ async fn repeated_pauses_keep_the_order(#[values(V43, V40)] version: Version) {
         for moved in [5, 10, 15] {
             worker.shows("messages moved", |report| report.counts.replayed >= moved).await;
             worker.controls.send_modify(|controls| controls.pause = Some("suspended".to_owned()));
-            worker.shows("a pause", |report| matches!(&report.activity, Activity::Paused(_))).await;
+            worker.shows("a pause", |report| report.pause_reason().is_some()).await;
             let mut left = 0;
             crate::internal_tests::rabbitmq::support::eventually("nothing is held", async || {
                 left = 400 - u32::try_from(worker.counts().replayed).unwrap();

@@ -6,6 +6,7 @@ use std::time::Duration;
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
 use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::exits::{MessageSize, OutgoingMessages};
 use redrive_replay::plan::facts::{PreflightFacts, QueueKind};
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
@@ -159,7 +160,7 @@ async fn message_over_the_delivery_limit_survives_a_dry_run(#[values(V43, V40)] 
         for _ in 0..25 {
             let mut reasons = Vec::new();
             let read = examine(&v, "dlq", u64::MAX, |message| {
-                reasons.push(Failure::of(&message, &Default::default()).reason)
+                reasons.push(Failure::read(&message, FailureContext::built_in(&Default::default())).reason)
             });
             assert_eq!(read.await.unwrap(), 1);
             assert_eq!(reasons, [Some("delivery_limit".to_owned())]);

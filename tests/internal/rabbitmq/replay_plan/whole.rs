@@ -18,10 +18,10 @@ use rstest::rstest;
 
 use super::facts::{guard_settings, observe};
 use super::reading::examine;
-use crate::internal_tests::plans::plan_of;
 use crate::internal_tests::rabbitmq::readable_queue::readable;
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
+use crate::internal_tests::replay_golden::plan_of;
 
 fn now() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();

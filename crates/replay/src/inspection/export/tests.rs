@@ -4,12 +4,14 @@ use rstest::rstest;
 
 use super::*;
 use crate::cause::Cause;
+use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Properties};
 
 fn to_line(message: &Message) -> String {
-    let cause = Cause::of(message, &PipelineQueues::default());
-    let variant = CauseVariant::of(message, &cause);
+    let cause = Cause::read(message, FailureContext::built_in(&PipelineQueues::default()));
+    let variant = CauseVariant::read(message, &cause, FrameworkTable::BUILT_IN);
     let rules = ExportRules { headers: None, with_bodies: true };
     let exported = ExportedMessage::of_variant(message.clone(), &variant, &rules, FrameworkTable::BUILT_IN);
     serde_json::to_string(&exported.with_fingerprint(Fingerprint::of(message))).expect("JSON")

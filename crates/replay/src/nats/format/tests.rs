@@ -121,7 +121,7 @@ fn restore(message: &Message) -> NewStreamMessage {
 }
 
 fn summary(message: &Message) -> String {
-    Cause::of(message, &PipelineQueues::default()).summary_with_key()
+    Cause::read(message, FailureContext::built_in(&PipelineQueues::default())).summary_with_key()
 }
 
 fn application_headers(message: &NewStreamMessage) -> Vec<(&str, &str)> {

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use redrive_replay::engine::{EngineOptions, MessageAction, Setup, Tag};
-use redrive_replay::released::engine::{EngineCommand, EngineEvent};
+use redrive_replay::engine::{
+    DeliveredMessage, EngineCommand, EngineEvent, EngineOptions, MessageAction, Tag,
+};
+use redrive_replay::run::{RunCommand, RunEvent};
 use redrive_replay::settings::{KeptReason, Limits, ReadResources};
 
-use super::adapter::ModelRun;
 use super::properties::{controls, unlimited};
+use super::setup::RunSetup;
 
 const WINDOW: u32 = 10;
 /// The engine's limit on the bytes in flight.
@@ -19,20 +21,15 @@ fn credits(messages: u64, bytes: u64) -> Vec<u64> {
 }
 
 fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u64> {
-    let setup = Setup {
-        limits: Limits { resources, ..unlimited(None) },
-        controls: controls(1_000, 10, WINDOW),
-        checkpoint: None,
-        planned: None,
-    };
-    let mut engine = ModelRun::new(setup, EngineOptions::default(), false, Duration::ZERO);
-    let mut commands = engine.step([EngineEvent::Tick], Duration::ZERO);
-    commands.extend(engine.step([EngineEvent::Opened { ready: messages }], Duration::ZERO));
+    let setup = RunSetup::new(Limits { resources, ..unlimited(None) }, controls(1_000, 10, WINDOW));
+    let mut engine = setup.into_run(EngineOptions::default(), false, Duration::ZERO);
+    let mut commands = engine.step([RunEvent::Tick], Duration::ZERO);
+    commands.extend(engine.step([RunEvent::from(EngineEvent::Opened { ready: messages })], Duration::ZERO));
     let mut credits = Vec::new();
     let mut reading = None;
     for _ in 0..messages {
         for command in commands.drain(..) {
-            if let EngineCommand::Consume { pass, channel, prefetch } = command {
+            if let RunCommand::Engine(EngineCommand::Consume { pass, channel, prefetch }) = command {
                 credits.push(u64::from(prefetch));
                 reading = Some((pass, channel, 0));
             }
@@ -41,7 +38,10 @@ fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u6
         *number += 1;
         let tag = Tag { pass: *pass, channel: *channel, number: *number };
         let decision = MessageAction::Leave { why: KeptReason::NotSelected, name: None };
-        commands = engine.step([EngineEvent::Read { tag, bytes, decision }], Duration::ZERO);
+        commands = engine.step(
+            [RunEvent::from(EngineEvent::Read(DeliveredMessage::new(tag, bytes, decision)))],
+            Duration::ZERO,
+        );
     }
     credits
 }

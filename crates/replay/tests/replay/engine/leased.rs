@@ -3,18 +3,19 @@
 use std::iter::repeat_n;
 use std::time::Duration;
 
-use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts, ReplayOutcome};
-use redrive_replay::engine::{EngineEvent, Setup};
+use redrive_replay::engine::EngineEvent;
+use redrive_replay::engine::outcome::{Checkpoint, Counts, ReplayOutcome};
 use redrive_replay::policy::LeasedRun;
-use redrive_replay::settings::{Limits, RunFence};
+use redrive_replay::run::PartPhase;
+use redrive_replay::settings::Limits;
 use rstest::rstest;
 
-use super::leased_model::{DeadLetter, FAILURE_TIME, LeasedQueue, LeasedReplay};
+use super::leased_model::{DeadLetter, FAILURE_TIME, FENCE, LeasedQueue, LeasedReplay};
 use super::properties::{controls, unlimited};
+use super::setup::{RunSetup, pause_reason};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const MARGIN: Duration = Duration::from_secs(10);
-const FENCE: RunFence = RunFence { count: 10, time: 0 };
 
 fn queue(selected: usize, others: usize) -> LeasedQueue {
     let visible =
@@ -23,18 +24,13 @@ fn queue(selected: usize, others: usize) -> LeasedQueue {
 }
 
 /// Ten messages a second, and the default replay guard.
-fn setup() -> Setup {
+fn setup() -> RunSetup {
     let mut controls = controls(10, 10, 20);
     controls.guard.stop_on_return_percent = 20;
     controls.guard.sample = 50;
     controls.guard.min_returns = 10;
     controls.guard.wait_for_returns = MARGIN;
-    Setup {
-        limits: Limits { deadline: 60 * MINUTE, ..unlimited(None) },
-        controls,
-        checkpoint: None,
-        planned: Some(FENCE),
-    }
+    RunSetup { limits: Limits { deadline: 60 * MINUTE, ..unlimited(None) }, controls, checkpoint: None }
 }
 
 const UNTESTED: LeasedRun = LeasedRun { failure_time: Some(FAILURE_TIME), tests_first: false };
@@ -51,8 +47,7 @@ fn run_until_paused(replay: &mut LeasedReplay) -> String {
         replay.state().findings.next_test.is_some() && replay.state().activity.has_released_queue
     });
     assert!(replay.held.is_empty());
-    let Activity::Paused(why) = replay.activity() else { panic!("no pause") };
-    why
+    pause_reason(&replay.run).expect("a pause")
 }
 
 #[rstest]
@@ -104,9 +99,9 @@ fn scan_limit_ends_a_pass_that_is_not_drained() {
     );
 }
 
-fn restarted(replayed: u64, under_way: u64) -> Setup {
+fn restarted(replayed: u64, under_way: u64) -> RunSetup {
     let counts = Counts { replayed, ..Counts::default() };
-    Setup {
+    RunSetup {
         checkpoint: Some(Checkpoint { fence: FENCE, counts, started: None, under_way, in_flight: 0 }),
         ..setup()
     }
@@ -133,7 +128,7 @@ fn test_messages_go_first_and_nothing_is_held_while_they_can_fail(#[values(0, 5)
     let mut replay = guarded(LeasedQueue { refusals, ..queue(100, 0) });
     replay.run_until(LeasedReplay::has_sent_test);
     let sent = replay.now;
-    assert_eq!(replay.activity(), Activity::Canary);
+    assert_eq!(replay.state().activity.phase, PartPhase::Testing);
     assert!(replay.held.is_empty());
     replay.run_until(|replay| replay.scans == 1);
     assert!((sent + MINUTE..sent + FAILURE_TIME).contains(&replay.now));

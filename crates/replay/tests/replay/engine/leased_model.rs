@@ -4,15 +4,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use redrive_replay::count::Count;
-use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
+use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::engine::{
-    DeliveredMessage, DrainedRead, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent,
-    Setup, Tag, TargetObservation, TargetQueueState,
+    DeliveredMessage, DrainedRead, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent, Tag,
+    TargetObservation, TargetQueueState,
 };
 use redrive_replay::evidence::{ConsumerSample, Evidence};
 use redrive_replay::exits::TargetPermit;
 use redrive_replay::policy::{LeasedRun, PartFacts, TargetReport};
-use redrive_replay::released::engine::{to_activity, to_run_end};
 use redrive_replay::results::progress::{
     ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition,
 };
@@ -20,8 +19,11 @@ use redrive_replay::run::{
     CheckedTarget, CountedReturns, Part, PartState, Run, RunCommand, RunEvent, RunObservation,
 };
 use redrive_replay::selection::message_groups::GroupKey;
-use redrive_replay::settings::KeptReason;
+use redrive_replay::settings::{KeptReason, RunFence};
 
+use super::setup::{RunSetup, outcome};
+
+pub(super) const FENCE: RunFence = RunFence { count: 10, time: 0 };
 pub(super) const FAILURE_TIME: Duration = Duration::from_secs(90);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,13 +71,14 @@ pub(super) struct LeasedReplay {
     drained: Option<DrainedRead>,
     failing: VecDeque<(Duration, u64)>,
     depths: BTreeMap<Duration, u64>,
-    end: Option<RunEnd>,
+    end: Option<ReplayOutcome>,
 }
 
 impl LeasedReplay {
-    pub(super) fn new(queue: LeasedQueue, setup: Setup, run: LeasedRun, planned: Option<u64>) -> Self {
+    pub(super) fn new(queue: LeasedQueue, setup: RunSetup, run: LeasedRun, planned: Option<u64>) -> Self {
         let now = Duration::from_secs(1_800_000_000);
-        let Setup { limits, controls, checkpoint, planned: depth_at_plan } = setup;
+        let RunSetup { limits, controls, checkpoint } = setup;
+        let depth_at_plan = Some(FENCE);
         let options = EngineOptions {
             extent: ReadExtent::UntilDrained,
             planned,
@@ -122,15 +125,10 @@ impl LeasedReplay {
         self.run.parts()[0].state()
     }
 
-    pub(super) fn activity(&self) -> Activity {
-        to_activity(&self.state().activity)
-    }
-
     pub(super) fn finish(&mut self) -> ReplayOutcome {
         self.run_until(|replay| replay.end.is_some());
         assert!(self.held.is_empty());
-        let Some(RunEnd::Finished(outcome)) = self.end.clone() else { panic!("the run was interrupted") };
-        outcome
+        outcome(&self.run)
     }
 
     pub(super) fn run_until(&mut self, is_reached: impl Fn(&Self) -> bool) {
@@ -275,7 +273,7 @@ impl LeasedReplay {
             }
             RunCommand::Observe(RunObservation::Survey(_)) => panic!("the run is not adaptive"),
             RunCommand::End => {
-                self.end = Some(to_run_end(&self.run.parts()[0]));
+                self.end = Some(outcome(&self.run));
                 return None;
             }
         })

@@ -1,6 +1,5 @@
 //! The replay engine against a model of a broker, with events in any order.
 
-mod adapter;
 mod capacity;
 mod credit;
 mod kinds;
@@ -13,4 +12,5 @@ mod renewal;
 mod returns;
 mod scope;
 mod selective;
+mod setup;
 mod the_end;

@@ -3,13 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use redrive_replay::engine::outcome::{Checkpoint, RunEnd};
-use redrive_replay::engine::{CommandNumber, MessageAction, ReturnCount, Tag, TargetQueueState};
-use redrive_replay::released::engine::{EngineCommand, EngineEvent};
+use redrive_replay::count::Count;
+use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome};
+use redrive_replay::engine::{
+    CommandNumber, DeliveredMessage, EngineCommand, EngineEvent, MessageAction, Tag, TargetQueueState,
+};
+use redrive_replay::policy::TargetReport;
+use redrive_replay::run::{CheckedTarget, CountedReturns, Run, RunCommand, RunEvent};
 
 use super::capacity::TargetCapacity;
 use super::kinds::Kinds;
 use super::scope::Scope;
+use super::setup::outcome;
 
 /// The first id of the messages that are dead-lettered after the fence.
 pub(crate) const LATER: u32 = 100_000;
@@ -45,11 +50,11 @@ pub(crate) struct Broker {
     confirmed: BTreeSet<u32>,
     recorded: BTreeSet<u32>,
     tags: BTreeMap<Tag, u32>,
-    answers: VecDeque<EngineEvent>,
+    answers: VecDeque<RunEvent>,
     checkpoints: VecDeque<(CommandNumber, Checkpoint)>,
     records: VecDeque<(CommandNumber, Vec<Tag>)>,
     pub(crate) durable: Option<Checkpoint>,
-    pub(crate) ended: Option<RunEnd>,
+    pub(crate) ended: Option<ReplayOutcome>,
     pub(crate) most_flying: u64,
     pub(crate) later: u32,
     /// The times at which the messages that have failed again were moved.
@@ -144,60 +149,74 @@ impl Broker {
         self.later += 1;
     }
 
-    fn count_returns(&mut self, number: CommandNumber, since: Duration) {
+    /// Replaces the answer to any pending count, as the driver does.
+    fn count_returns(&mut self, since: Duration) {
         let count = self.failed_again.iter().filter(|moved| **moved >= since).count();
-        self.answers.push_back(EngineEvent::ReturnsCounted(number, ReturnCount::Returned(count as u64)));
+        let counted = CountedReturns::of(Count::Complete(count as u64));
+        self.answers.retain(|answer| !matches!(answer, RunEvent::ReturnsCounted(_)));
+        self.answers.push_back(RunEvent::ReturnsCounted(Some(vec![counted])));
     }
 
-    /// Executes the engine's commands, and checks the invariants at each one.
-    pub(crate) fn obey(&mut self, commands: Vec<EngineCommand>) {
+    /// Executes the commands of a run, and checks the invariants at each one.
+    pub(crate) fn obey(&mut self, commands: Vec<RunCommand>, run: &Run) {
         for command in commands {
             self.check_returns(&command);
             match command {
-                EngineCommand::Open { .. } => self.open(),
-                EngineCommand::Consume { pass, channel, prefetch } => {
-                    if channel == 0 {
-                        self.numbers.clear();
-                        self.tags.clear();
-                    }
-                    let prefetch = usize::from(prefetch);
-                    self.check_nothing_comes();
-                    self.consumer = Some(Consumer { pass, channel, prefetch, cancelling: false });
+                RunCommand::Engine(command) => self.obey_engine(command),
+                RunCommand::CheckQueues(number, _) => self.check_queues(number),
+                RunCommand::CountReturns(queries) => {
+                    self.count_returns(Duration::from_millis(queries[0].fence.time))
                 }
-                EngineCommand::Cancel => {
-                    let consumer = self.consumer.as_mut().filter(|consumer| !consumer.cancelling);
-                    consumer.expect("there was a consumer to cancel").cancelling = true;
-                    self.answers.push_back(EngineEvent::Cancelled);
-                }
-                EngineCommand::Publish(tag) => self.publish(tag),
-                EngineCommand::Record(command, tags) => self.records.push_back((command, tags)),
-                EngineCommand::Forget(tag) => self.give_up(tag),
-                EngineCommand::Ack { channel, number, multiple } => self.ack(channel, number, multiple),
-                EngineCommand::Requeue { channel, messages } => self.take_back(channel, messages),
-                EngineCommand::Flush(command) => {
-                    while let Some(ack) = self.acks.pop_front() {
-                        self.unacked.remove(&ack);
-                    }
-                    self.answers.push_back(EngineEvent::Flushed(command));
-                }
-                EngineCommand::Checkpoint(command, checkpoint) => {
-                    self.checkpoints.push_back((command, checkpoint))
-                }
-                EngineCommand::CheckQueues(number) => self.check_queues(number),
-                EngineCommand::CountReturns { number, since } => self.count_returns(number, since),
-                EngineCommand::Unlock => {
-                    assert!(self.unacked.is_empty(), "unlocked with messages unacknowledged")
-                }
-                EngineCommand::Close => self.lose(usize::MAX),
-                EngineCommand::End(ended) => {
+                RunCommand::Disconnect => {}
+                RunCommand::Observe(observation) => panic!("the part is not observed: {observation:?}"),
+                RunCommand::End => {
                     assert!(self.unacked.is_empty(), "ended with messages unacknowledged");
                     assert!(self.consumer.is_none(), "ended with a consumer");
-                    self.ended = Some(ended);
+                    self.ended = Some(outcome(run));
                 }
             }
             let flying = self.flying.iter().filter(|(tag, _)| !self.given_up.contains(tag)).count();
             let open = flying + self.acks.len();
             self.most_flying = self.most_flying.max(open as u64);
+        }
+    }
+
+    fn obey_engine(&mut self, command: EngineCommand) {
+        match command {
+            EngineCommand::Open { .. } => self.open(),
+            EngineCommand::Consume { pass, channel, prefetch } => {
+                if channel == 0 {
+                    self.numbers.clear();
+                    self.tags.clear();
+                }
+                let prefetch = usize::from(prefetch);
+                self.check_nothing_comes();
+                self.consumer = Some(Consumer { pass, channel, prefetch, cancelling: false });
+            }
+            EngineCommand::Cancel => {
+                let consumer = self.consumer.as_mut().filter(|consumer| !consumer.cancelling);
+                consumer.expect("there was a consumer to cancel").cancelling = true;
+                self.answers.push_back(EngineEvent::Cancelled.into());
+            }
+            EngineCommand::Publish(tag) => self.publish(tag),
+            EngineCommand::Record(command, tags) => self.records.push_back((command, tags)),
+            EngineCommand::Forget(tag) => self.give_up(tag),
+            EngineCommand::Ack { channel, number, multiple } => self.ack(channel, number, multiple),
+            EngineCommand::Requeue { channel, messages } => self.take_back(channel, messages),
+            EngineCommand::Flush(command) => {
+                while let Some(ack) = self.acks.pop_front() {
+                    self.unacked.remove(&ack);
+                }
+                self.answers.push_back(EngineEvent::Flushed(command).into());
+            }
+            EngineCommand::Checkpoint(command, checkpoint) => {
+                self.checkpoints.push_back((command, checkpoint))
+            }
+            EngineCommand::CheckQueues(_) => panic!("the run adds the targets to each check"),
+            EngineCommand::Unlock => {
+                assert!(self.unacked.is_empty(), "unlocked with messages unacknowledged")
+            }
+            EngineCommand::Close => self.lose(usize::MAX),
         }
     }
 
@@ -209,7 +228,9 @@ impl Broker {
         let ready = (self.returned.len() + self.ready.len()) as u64;
         self.empty_checks += u32::from(ready == 0);
         let target = Some(TargetQueueState { ready: 0, consumers: 1 });
-        self.answers.push_back(EngineEvent::QueuesChecked { number, ready, target });
+        let report = TargetReport { target, observation: None };
+        let targets = vec![CheckedTarget { report, ..CheckedTarget::default() }];
+        self.answers.push_back(RunEvent::QueuesChecked { number, ready, targets });
         if let Some(capacity) = &mut self.capacity {
             let in_flight =
                 self.flying.iter().map(|(tag, _)| *tag).filter(|tag| !self.given_up.contains(tag));
@@ -237,9 +258,9 @@ impl Broker {
         self.opened = true;
         self.capacity.iter_mut().for_each(TargetCapacity::revoke);
         // Replaces the answer to any pending `Open`.
-        self.answers.retain(|answer| !matches!(answer, EngineEvent::Opened { .. }));
+        self.answers.retain(|answer| !matches!(answer, RunEvent::Engine(EngineEvent::Opened { .. })));
         let ready = (self.returned.len() + self.ready.len()) as u64;
-        self.answers.push_back(EngineEvent::Opened { ready });
+        self.answers.push_back(EngineEvent::Opened { ready }.into());
     }
 
     /// Asserts that no delivery is in flight when a consumer is cancelled, because it would be requeued out of order.
@@ -257,8 +278,8 @@ impl Broker {
         );
     }
 
-    fn check_returns(&mut self, command: &EngineCommand) {
-        let returns = matches!(command, EngineCommand::Requeue { .. });
+    fn check_returns(&mut self, command: &RunCommand) {
+        let returns = matches!(command, RunCommand::Engine(EngineCommand::Requeue { .. }));
         if returns && !self.returning && !self.returned.is_empty() {
             assert!(self.lost, "returned behind what was returned before");
             self.disordered = true;
@@ -329,7 +350,7 @@ impl Broker {
     }
 
     /// The consumer's next message, if it may have one.
-    pub(crate) fn deliver(&mut self) -> Option<EngineEvent> {
+    pub(crate) fn deliver(&mut self) -> Option<RunEvent> {
         let consumer = self.consumer.as_ref()?;
         let (pass, channel) = (consumer.pass, consumer.channel);
         if self.unacked.range((channel, 0)..=(channel, u64::MAX)).count() >= consumer.prefetch {
@@ -342,13 +363,13 @@ impl Broker {
         let tag = Tag { pass, channel, number: *number };
         self.unacked.insert((channel, tag.number), id);
         self.tags.insert(tag, id);
-        Some(EngineEvent::Read { tag, bytes: BYTES, decision: self.decision(id) })
+        Some(EngineEvent::Read(DeliveredMessage::new(tag, BYTES, self.decision(id))).into())
     }
 
     /// Makes the pending checks report no ready messages, as if the rest were in flight to the consumer.
     pub(crate) fn shows_nothing_ready(&mut self) {
         for answer in &mut self.answers {
-            if let EngineEvent::QueuesChecked { ready, .. } = answer {
+            if let RunEvent::QueuesChecked { ready, .. } = answer {
                 self.misled = true;
                 *ready = 0;
             }
@@ -362,21 +383,21 @@ impl Broker {
     }
 
     /// Ends the n-th publish in flight, as refused, unroutable or confirmed.
-    pub(crate) fn publish_ends(&mut self, n: usize, refuse: bool) -> Option<EngineEvent> {
+    pub(crate) fn publish_ends(&mut self, n: usize, refuse: bool) -> Option<RunEvent> {
         if self.flying.is_empty() {
             return None;
         }
         let (tag, id) = self.flying.remove(n % self.flying.len());
         if refuse {
             self.capacity.iter_mut().for_each(|capacity| capacity.on_publish_failed(tag));
-            return Some(EngineEvent::Refused(tag));
+            return Some(EngineEvent::Refused(tag).into());
         }
         if self.kinds.is_unroutable(id) {
-            return Some(EngineEvent::Unroutable(tag));
+            return Some(EngineEvent::Unroutable(tag).into());
         }
         *self.target.entry(id).or_default() += 1;
         self.confirmed.insert(id);
-        Some(EngineEvent::Confirmed(tag))
+        Some(EngineEvent::Confirmed(tag).into())
     }
 
     /// A publish arrives, and its confirm does not.
@@ -395,7 +416,7 @@ impl Broker {
 
     /// Whether the next answer is the result of a queue check.
     pub(crate) fn next_is_check(&self) -> bool {
-        matches!(self.answers.front(), Some(EngineEvent::QueuesChecked { .. }))
+        matches!(self.answers.front(), Some(RunEvent::QueuesChecked { .. }))
     }
 
     /// Messages that were published so far.
@@ -403,30 +424,33 @@ impl Broker {
         self.target.values().sum::<u32>() + u32::try_from(self.flying.len()).unwrap()
     }
 
-    pub(crate) fn answer(&mut self) -> Option<EngineEvent> {
-        let answer = self.answers.pop_front();
-        if matches!(answer, Some(EngineEvent::Cancelled)) {
+    pub(crate) fn answer(&mut self) -> Option<RunEvent> {
+        let mut answer = self.answers.pop_front();
+        if let Some(RunEvent::QueuesChecked { number, targets, .. }) = &mut answer {
+            targets[0].report.observation = self.capacity.as_mut().map(|capacity| capacity.answer(*number));
+        }
+        if matches!(answer, Some(RunEvent::Engine(EngineEvent::Cancelled))) {
             self.check_nothing_comes();
             self.consumer = None;
         }
         answer
     }
 
-    pub(crate) fn record(&mut self, succeed: bool) -> Option<EngineEvent> {
+    pub(crate) fn record(&mut self, succeed: bool) -> Option<RunEvent> {
         let (command, tags) = self.records.pop_front()?;
         if !succeed {
-            return Some(EngineEvent::RecordFailed(command, "no room".into()));
+            return Some(EngineEvent::RecordFailed(command, "no room".into()).into());
         }
         self.recorded.extend(tags.iter().filter_map(|tag| self.tags.get(tag)));
-        Some(EngineEvent::Recorded(command))
+        Some(EngineEvent::Recorded(command).into())
     }
 
-    pub(crate) fn keep(&mut self, succeed: bool) -> Option<EngineEvent> {
+    pub(crate) fn keep(&mut self, succeed: bool) -> Option<RunEvent> {
         let (command, checkpoint) = self.checkpoints.pop_front()?;
         if !succeed {
-            return Some(EngineEvent::CheckpointFailed(command, "no answer".into()));
+            return Some(EngineEvent::CheckpointFailed(command, "no answer".into()).into());
         }
         self.durable = Some(checkpoint);
-        Some(EngineEvent::Checkpointed(command))
+        Some(EngineEvent::Checkpointed(command).into())
     }
 }

@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use proptest::prelude::*;
-use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
-use redrive_replay::engine::{EngineOptions, ReadExtent, Setup};
-use redrive_replay::released::engine::{EngineCommand, EngineEvent};
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::engine::{EngineCommand, EngineEvent, EngineOptions, ReadExtent};
+use redrive_replay::run::{Run, RunCommand, RunEvent};
 use redrive_replay::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
-use super::adapter::ModelRun;
 use super::capacity::TargetCapacity;
 use super::kinds::Kinds;
 use super::model::{BYTES, Broker, LATER};
+use super::setup::RunSetup;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Step {
@@ -119,9 +119,9 @@ pub(crate) fn controls(per_second: u32, batch: u32, window: u32) -> ReplayContro
 }
 
 /// An engine, its model broker, and the observations so far.
-pub(crate) struct Run {
+pub(crate) struct ModelRun {
     pub(crate) broker: Broker,
-    pub(crate) engine: ModelRun,
+    pub(crate) engine: Run,
     pub(crate) now: Duration,
     pub(crate) controls: ReplayControls,
     count: u32,
@@ -148,11 +148,7 @@ pub(crate) fn unlimited(hold: Option<Duration>) -> Limits {
     }
 }
 
-fn setup(controls: &ReplayControls, limits: &Limits) -> Setup {
-    Setup { limits: limits.clone(), controls: controls.clone(), checkpoint: None, planned: None }
-}
-
-impl Run {
+impl ModelRun {
     pub(crate) fn new(count: u32, kinds: Kinds, controls: ReplayControls, limits: Limits) -> Self {
         Self::of_variant(count, kinds, controls, limits, RunVariant::default())
     }
@@ -172,8 +168,7 @@ impl Run {
         broker.scope.planned = variant.is_exact.then(|| within_limit.collect());
         broker.capacity = variant.room.map(TargetCapacity::new);
         let mut run = Self {
-            engine: ModelRun::new(
-                setup(&controls, &limits),
+            engine: RunSetup::new(limits.clone(), controls.clone()).into_run(
                 variant.to_options(&broker),
                 variant.room.is_some(),
                 now,
@@ -190,29 +185,23 @@ impl Run {
             held: BTreeMap::new(),
             longest: Duration::ZERO,
         };
-        run.tell(EngineEvent::Tick);
+        run.tell(RunEvent::Tick);
         run
     }
 
-    pub(crate) fn tell(&mut self, event: EngineEvent) {
-        if let EngineEvent::QueuesChecked { number, .. } = &event
-            && let Some(capacity) = &mut self.broker.capacity
-        {
-            self.engine.observation = Some(capacity.answer(*number));
+    pub(crate) fn tell(&mut self, event: impl Into<RunEvent>) {
+        self.tell_all([event.into()]);
+    }
+
+    fn tell_all(&mut self, events: impl IntoIterator<Item = RunEvent>) {
+        let mut commands = self.engine.step(events, self.now);
+        if commands.iter().any(|command| matches!(command, RunCommand::Disconnect)) {
+            commands.extend(self.engine.step([RunEvent::Disconnected], self.now));
         }
-        self.tell_all([event]);
-    }
-
-    fn tell_all(&mut self, events: impl IntoIterator<Item = EngineEvent>) {
-        let commands = self.engine.step(events, self.now);
-        self.obey(commands);
-    }
-
-    fn obey(&mut self, commands: Vec<EngineCommand>) {
-        if commands.contains(&EngineCommand::Close) {
+        if commands.iter().any(|command| matches!(command, RunCommand::Engine(EngineCommand::Close))) {
             self.losses += 1;
         }
-        self.broker.obey(commands);
+        self.broker.obey(commands, &self.engine);
         let held = self.broker.held();
         self.held.retain(|key, _| held.contains(key));
         for key in held {
@@ -227,7 +216,7 @@ impl Run {
         }
     }
 
-    fn maybe(&mut self, event: Option<EngineEvent>) {
+    fn maybe(&mut self, event: Option<RunEvent>) {
         if let Some(event) = event {
             self.tell(event);
         }
@@ -237,12 +226,12 @@ impl Run {
         change(&mut self.controls);
         self.widest = self.widest.max(self.controls.pace.window);
         self.batch = self.batch.max(self.controls.pace.batch.max(2 * self.controls.pace.per_second));
-        self.tell(EngineEvent::ControlsChanged(self.controls.clone()));
+        self.tell(RunEvent::ControlsChanged(self.controls.clone()));
     }
 
     pub(crate) fn wait(&mut self, time: Duration) {
         self.now += time;
-        self.tell(EngineEvent::Tick);
+        self.tell(RunEvent::Tick);
     }
 
     pub(crate) fn take(&mut self, step: Step) {
@@ -295,8 +284,7 @@ impl Run {
     fn revoke_permit(&mut self) {
         let Some(capacity) = &mut self.broker.capacity else { return };
         capacity.revoke();
-        let commands = self.engine.change_exits(self.now);
-        self.obey(commands);
+        self.tell(RunEvent::ExitsChanged);
     }
 
     fn disconnect(&mut self, unarrived: usize) {
@@ -316,14 +304,14 @@ impl Run {
     }
 
     fn restart_engine(&mut self) {
-        let setup = Setup { checkpoint: self.broker.durable.clone(), ..setup(&self.controls, &self.limits) };
-        self.engine = ModelRun::new(
-            setup,
-            self.variant.to_options(&self.broker),
-            self.variant.room.is_some(),
-            self.now,
-        );
-        self.tell(EngineEvent::Tick);
+        let setup = RunSetup {
+            limits: self.limits.clone(),
+            controls: self.controls.clone(),
+            checkpoint: self.broker.durable.clone(),
+        };
+        self.engine =
+            setup.into_run(self.variant.to_options(&self.broker), self.variant.room.is_some(), self.now);
+        self.tell(RunEvent::Tick);
     }
 
     fn take_and_finish(&mut self, steps: &[Step]) -> ReplayOutcome {
@@ -350,8 +338,7 @@ impl Run {
         self.tell(EngineEvent::Unblocked);
         self.change(|controls| controls.pause = None);
         for _ in 0..20_000 {
-            if let Some(ended) = &self.broker.ended {
-                let RunEnd::Finished(outcome) = ended else { panic!("{ended:?}") };
+            if let Some(outcome) = &self.broker.ended {
                 return outcome.clone();
             }
             let event = self
@@ -367,11 +354,11 @@ impl Run {
                     let wake = self.engine.wake().expect("it waits for a time, or for an answer");
                     assert!(wake > self.now, "it asks to be woken in the past");
                     self.now = wake;
-                    self.tell(EngineEvent::Tick);
+                    self.tell(RunEvent::Tick);
                 }
             }
         }
-        panic!("it does not end: {:?}, {:?}", self.engine.activity(), self.engine.counts());
+        panic!("it does not end: {:?}, {:?}", self.engine.parts()[0].state().activity, self.engine.counts());
     }
 }
 
@@ -384,7 +371,7 @@ fn cases() -> u32 {
 #[test]
 fn a_refused_message_is_tried_again_in_a_smaller_window() {
     let kinds = Kinds { unselected: 0, discarded: 2, over_limit: 0, unroutable: 0 };
-    let mut run = Run::new(6, kinds, controls(50, 6, 5), unlimited(None));
+    let mut run = ModelRun::new(6, kinds, controls(50, 6, 5), unlimited(None));
     let opened = [Step::Answer, Step::Deliver(6), Step::Answer, Step::Keep, Step::Wait(100), Step::Answer];
     let published = [Step::Wait(100), Step::Answer, Step::Record, Step::Answer];
     for step in opened.into_iter().chain(published) {
@@ -412,7 +399,7 @@ proptest! {
     ) {
         let mut limits = Limits { messages, scan, ..unlimited(hold) };
         limits.resources.bytes = in_memory * BYTES;
-        let mut run = Run::of_variant(count, kinds, controls(per_second, batch, window), limits, variant);
+        let mut run = ModelRun::of_variant(count, kinds, controls(per_second, batch, window), limits, variant);
         let outcome = run.take_and_finish(&steps);
         let counts = run.engine.counts().clone();
         let broker = &run.broker;

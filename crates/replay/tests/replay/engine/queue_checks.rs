@@ -5,13 +5,13 @@ use std::time::Duration;
 use redrive_replay::engine::outcome::ReplayOutcome;
 
 use super::kinds::Kinds;
-use super::properties::{Run, Step, controls, unlimited};
+use super::properties::{ModelRun, Step, controls, unlimited};
 
 const ALL: Kinds = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 0 };
 const BATCH: u32 = 50;
 
 /// Advances by `millis` milliseconds, in which every request except the queue checks is answered.
-fn without_checks(run: &mut Run, millis: u32) {
+fn without_checks(run: &mut ModelRun, millis: u32) {
     for _ in 0..millis {
         run.wait(Duration::from_millis(1));
         for step in [Step::Deliver(5), Step::Confirm(0), Step::Record, Step::Keep] {
@@ -25,7 +25,7 @@ fn without_checks(run: &mut Run, millis: u32) {
 
 #[test]
 fn batch_waits_for_the_queue_check_of_the_previous_batch() {
-    let mut run = Run::new(200, ALL, controls(500, BATCH, 100), unlimited(None));
+    let mut run = ModelRun::new(200, ALL, controls(500, BATCH, 100), unlimited(None));
     let mut sent = Vec::new();
     for _ in 0..4 {
         without_checks(&mut run, 400);
@@ -39,7 +39,7 @@ fn batch_waits_for_the_queue_check_of_the_previous_batch() {
 
 #[test]
 fn batch_that_is_shorter_than_a_queue_check_starts_while_its_check_is_pending() {
-    let mut run = Run::new(200, ALL, controls(100_000, BATCH, 100), unlimited(None));
+    let mut run = ModelRun::new(200, ALL, controls(100_000, BATCH, 100), unlimited(None));
     let mut sent = Vec::new();
     for _ in 0..3 {
         without_checks(&mut run, 400);
@@ -53,7 +53,7 @@ fn batch_that_is_shorter_than_a_queue_check_starts_while_its_check_is_pending() 
 /// In the model's time, with a store that answers only twice a second.
 #[rstest::rstest]
 fn slow_checkpoints_do_not_lower_the_rate(#[values(10, 30, 50)] rate: u32) {
-    let mut run = Run::new(rate * 12, ALL, controls(rate, BATCH, 10), unlimited(None));
+    let mut run = ModelRun::new(rate * 12, ALL, controls(rate, BATCH, 10), unlimited(None));
     // The first message waits for the first checkpoint.
     for tick in 1..=2_100 {
         run.wait(Duration::from_millis(5));

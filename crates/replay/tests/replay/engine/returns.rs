@@ -2,41 +2,39 @@
 
 use std::time::Duration;
 
-use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
+use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::settings::ReplayControls;
 
 use super::kinds::Kinds;
-use super::properties::{Run, Step, controls, unlimited};
+use super::properties::{ModelRun, Step, controls, unlimited};
+use super::setup::pause_reason;
 
 const ALL: Kinds = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 0 };
 const MESSAGES: u32 = 400;
 const SAMPLE: u32 = 50;
 const BATCH: u32 = 10;
 
-fn pause(run: &Run) -> Option<String> {
-    match run.engine.activity() {
-        Activity::Paused(why) if why.contains("failed again, the limit") => Some(why),
-        _ => None,
-    }
+fn pause(run: &ModelRun) -> Option<String> {
+    pause_reason(&run.engine).filter(|why| why.contains("failed again, the limit"))
 }
 
 /// Runs until the replay ends or pauses. For each moved message, `own` messages of the run and `others` unrelated
 /// messages are dead-lettered.
-fn run_while_messages_die(own: u32, others: u32) -> Run {
+fn run_while_messages_die(own: u32, others: u32) -> ModelRun {
     run_until_paused(controls(100, BATCH, 20), own, others)
 }
 
-fn run_until_paused(mut controls: ReplayControls, own: u32, others: u32) -> Run {
+fn run_until_paused(mut controls: ReplayControls, own: u32, others: u32) -> ModelRun {
     (controls.guard.stop_on_return_percent, controls.guard.sample, controls.guard.min_returns) =
         (20, SAMPLE, 10);
-    let mut run = Run::new(MESSAGES, ALL, controls, unlimited(None));
+    let mut run = ModelRun::new(MESSAGES, ALL, controls, unlimited(None));
     while run.broker.ended.is_none() && pause(&run).is_none() {
         advance(&mut run, Duration::from_millis(5), own, others);
     }
     run
 }
 
-fn advance(run: &mut Run, time: Duration, own: u32, others: u32) {
+fn advance(run: &mut ModelRun, time: Duration, own: u32, others: u32) {
     let moved_at = run.now;
     run.wait(time);
     for step in [Step::Answer, Step::Keep, Step::Record, Step::Deliver(5), Step::Confirm(0)] {
@@ -58,11 +56,7 @@ fn test_messages_fail_although_another_replay_has_taken_the_earlier_failures() {
         }
         advance(&mut run, Duration::from_millis(100), 1, 0);
     }
-    assert!(
-        matches!(run.broker.ended, Some(RunEnd::Finished(ReplayOutcome::Stopped(_)))),
-        "{:?}",
-        run.broker.ended
-    );
+    assert!(matches!(run.broker.ended, Some(ReplayOutcome::Stopped(_))), "{:?}", run.broker.ended);
     let canary = controls(1, 1, 1).guard.canary;
     assert_eq!(run.broker.published() - before, canary.messages * canary.tries);
 }
@@ -99,6 +93,6 @@ fn messages_that_fail_again_pause_the_replay() {
 #[test]
 fn unrelated_failures_do_not_pause_the_replay() {
     let run = run_while_messages_die(0, 1);
-    assert_eq!(run.broker.ended, Some(RunEnd::Finished(ReplayOutcome::Completed)));
+    assert_eq!(run.broker.ended, Some(ReplayOutcome::Completed));
     assert_eq!(run.engine.counts().replayed, u64::from(MESSAGES));
 }

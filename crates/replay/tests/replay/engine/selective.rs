@@ -3,44 +3,49 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use redrive_replay::engine::{EngineOptions, MessageAction, ReadExtent, Setup, Tag};
-use redrive_replay::released::engine::{EngineCommand, EngineEvent};
+use redrive_replay::engine::{
+    DeliveredMessage, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent, Tag,
+};
+use redrive_replay::run::{Run, RunCommand, RunEvent};
 use redrive_replay::settings::KeptReason;
 use rstest::rstest;
 
-use super::adapter::ModelRun;
 use super::properties::{controls, unlimited};
+use super::setup::RunSetup;
 
 /// Its consumers have a prefetch of 20.
-fn open(planned: u64, requeued: u64) -> ModelRun {
-    let setup =
-        Setup { limits: unlimited(None), controls: controls(1_000, 10, 10), checkpoint: None, planned: None };
+fn open(planned: u64, requeued: u64) -> Run {
+    let setup = RunSetup::new(unlimited(None), controls(1_000, 10, 10));
     let options = EngineOptions {
         extent: ReadExtent::WholeQueue,
         planned: Some(planned),
         requeued,
         ..EngineOptions::default()
     };
-    let mut engine = ModelRun::new(setup, options, false, Duration::ZERO);
-    engine.step([EngineEvent::Tick], Duration::ZERO);
-    engine.step([EngineEvent::Opened { ready: 1_000 }], Duration::ZERO);
+    let mut engine = setup.into_run(options, false, Duration::ZERO);
+    engine.step([RunEvent::Tick], Duration::ZERO);
+    engine.step([RunEvent::from(EngineEvent::Opened { ready: 1_000 })], Duration::ZERO);
     engine
 }
 
 /// Every fourth message is selected.
-fn deliver(engine: &mut ModelRun, channel: u16, numbers: RangeInclusive<u64>) -> Vec<EngineCommand> {
+fn deliver(engine: &mut Run, channel: u16, numbers: RangeInclusive<u64>) -> Vec<RunCommand> {
     let events = numbers.map(|number| {
         let decision = match number % 4 {
             0 => MessageAction::Publish { over_limit: false },
             _ => MessageAction::Leave { why: KeptReason::NotSelected, name: None },
         };
-        EngineEvent::Read { tag: Tag { pass: 1, channel, number }, bytes: 100, decision }
+        RunEvent::from(EngineEvent::Read(DeliveredMessage::new(
+            Tag { pass: 1, channel, number },
+            100,
+            decision,
+        )))
     });
     engine.step(events, Duration::ZERO)
 }
 
-fn starts_consumer(commands: &[EngineCommand]) -> bool {
-    commands.iter().any(|command| matches!(command, EngineCommand::Consume { .. }))
+fn starts_consumer(commands: &[RunCommand]) -> bool {
+    commands.iter().any(|command| matches!(command, RunCommand::Engine(EngineCommand::Consume { .. })))
 }
 
 #[test]
@@ -59,5 +64,6 @@ fn full_consumer_is_replaced_before_its_messages_are_settled_but_not_a_second_on
 fn read_ends_with_its_plan(#[case] planned: u64, #[case] requeued: u64, #[case] ends: bool) {
     let commands = deliver(&mut open(planned, requeued), 0, 1..=20);
 
-    assert_eq!(commands.contains(&EngineCommand::Cancel), ends);
+    let cancels = commands.iter().any(|command| matches!(command, RunCommand::Engine(EngineCommand::Cancel)));
+    assert_eq!(cancels, ends);
 }

@@ -5,20 +5,20 @@ use std::time::Duration;
 use redrive_replay::engine::outcome::ReplayOutcome;
 
 use super::kinds::Kinds;
-use super::properties::{Run, Step, controls, unlimited};
+use super::properties::{ModelRun, Step, controls, unlimited};
 
 const ALL: Kinds = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 0 };
 
 /// A run that has read three of six messages.
-fn half_read() -> Run {
-    let mut run = Run::new(6, ALL, controls(100, 10, 10), unlimited(None));
+fn half_read() -> ModelRun {
+    let mut run = ModelRun::new(6, ALL, controls(100, 10, 10), unlimited(None));
     run.take(Step::Answer);
     run.take(Step::Deliver(3));
     run
 }
 
 /// Waits for `after`, and then answers a queue check with no ready messages.
-fn look_in_vain(run: &mut Run, after: Duration) {
+fn look_in_vain(run: &mut ModelRun, after: Duration) {
     run.wait(after);
     run.broker.shows_nothing_ready();
     run.take(Step::Answer);

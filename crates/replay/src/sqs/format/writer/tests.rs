@@ -31,7 +31,7 @@ fn moved(received: ReceivedMessage) -> ReceivedMessage {
 }
 
 fn cause(message: &Message) -> Cause {
-    Cause::of(message, &PipelineQueues::default())
+    Cause::read(message, FailureContext::built_in(&PipelineQueues::default()))
 }
 
 fn restore(message: &Message) -> Message {
@@ -89,7 +89,7 @@ fn only_local_queues_and_functions_are_targets(
     let message = read(received(&format!("x-error-queue={place}"), "{}"));
     assert_eq!(return_target(&message, TABLE), target.map(str::to_owned));
     let queues = PipelineQueues { work_queue: Some("orders".to_owned()), ..PipelineQueues::default() };
-    assert!(Failure::of(&message, &queues).is_foreign(&queues));
+    assert!(Failure::read(&message, FailureContext::built_in(&queues)).is_foreign(&queues));
 }
 
 #[test]
@@ -107,7 +107,10 @@ fn lambda_records_attempts_frames_and_the_request() {
     let message = read(received("", DESTINATION));
     assert_eq!(FailureContext::built_in(&PipelineQueues::default()).attempts(&message), Some(3));
     assert_eq!(TABLE.error_message(&message).unwrap(), "gone");
-    assert!(format!("{:?}", CauseVariant::of(&message, &cause(&message))).contains("reserve (app.py)"));
+    assert!(
+        format!("{:?}", CauseVariant::read(&message, &cause(&message), FrameworkTable::BUILT_IN))
+            .contains("reserve (app.py)")
+    );
     for message in [message, read(received(LAMBDA, "{}"))] {
         assert_eq!(invocation_id(&message).unwrap(), "request-1");
     }
@@ -170,7 +173,7 @@ fn restored_message_of_another_pipeline_stays_foreign_without_its_replay_headers
     let mut message = restore(&read(moved(received(r#"x-redrive={"work-queue":"orders"}"#, "a"))));
     let queues = PipelineQueues { work_queue: Some("bills".to_owned()), ..PipelineQueues::default() };
     queues.remove_foreign_headers(&mut message);
-    assert!(Failure::of(&message, &queues).is_foreign(&queues));
+    assert!(Failure::read(&message, FailureContext::built_in(&queues)).is_foreign(&queues));
 }
 
 #[test]

@@ -1,0 +1,49 @@
+//! Creates a run with one part, and reads its state.
+
+use std::time::Duration;
+
+use redrive_replay::engine::EngineOptions;
+use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome};
+use redrive_replay::evidence::Evidence;
+use redrive_replay::policy::PartFacts;
+use redrive_replay::run::{Part, PartEnd, PartPhase, PartState, Run};
+use redrive_replay::settings::{Limits, ReplayControls};
+
+pub(crate) struct RunSetup {
+    pub(crate) limits: Limits,
+    pub(crate) controls: ReplayControls,
+    /// The checkpoint of an earlier worker.
+    pub(crate) checkpoint: Option<Checkpoint>,
+}
+
+impl RunSetup {
+    pub(crate) fn new(limits: Limits, controls: ReplayControls) -> Self {
+        Self { limits, controls, checkpoint: None }
+    }
+
+    /// The run observes only the depths of the queues.
+    pub(crate) fn into_run(self, options: EngineOptions, needs_permit: bool, now: Duration) -> Run {
+        let Self { limits, controls, checkpoint } = self;
+        let facts = PartFacts {
+            reaches_consumers: true,
+            planned: options.planned,
+            needs_permit,
+            ..PartFacts::default()
+        };
+        let part = Part::new(facts, Evidence::default(), PartState { checkpoint, ..PartState::default() });
+        Run::new(vec![part], options, limits, controls, now)
+    }
+}
+
+/// Why the run waits, unless it waits for test messages.
+pub(crate) fn pause_reason(run: &Run) -> Option<String> {
+    let activity = &run.parts()[0].state().activity;
+    activity.why.clone().filter(|_| activity.phase != PartPhase::Testing)
+}
+
+pub(crate) fn outcome(run: &Run) -> ReplayOutcome {
+    match run.parts()[0].end() {
+        Some(PartEnd::Ended(result)) => result.outcome.clone(),
+        end => panic!("the run has no outcome: {end:?}"),
+    }
+}

@@ -10,7 +10,7 @@ use redrive_replay::settings::from_epoch_millis;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use crate::replay_worker::transfer::{MovedMessage, audited};
+use crate::replay_worker::transfer::{AuditedPast, MovedMessage};
 use crate::resources::ReplayOperation;
 use crate::resources::conditions::cut;
 
@@ -128,20 +128,16 @@ impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
         };
         let message = &entry.message;
         let kept = |name: &String| Some((name.clone(), json(message.properties.header(name)?)));
-        let text = |name| Some(message.properties.header(name)?.as_text()?.to_owned());
-        let failed = match message.properties.header(audited::FAILED) {
-            Some(HeaderValue::Timestamp(seconds)) => Timestamp::from_second(seconds.cast_signed()).ok(),
-            _ => None,
-        };
+        let AuditedPast { previous_replay_id, key, error_type, failed } = entry.past.clone();
         Self {
             version: VERSION,
-            key: text(audited::KEY),
-            error_type: text(audited::ERROR_TYPE),
+            key,
+            error_type,
             failed,
             message_id: message.properties.message_id.clone(),
             fingerprint: entry.fingerprint.map(|fingerprint| fingerprint.to_string()),
             replay_id: entry.replay_id.clone(),
-            previous_replay_id: text(audited::PREVIOUS_REPLAY_ID),
+            previous_replay_id,
             origin: place((message.exchange.clone(), message.routing_key.clone())),
             target: entry.target.clone().map(place),
             outcome,
@@ -222,6 +218,7 @@ mod tests {
         MovedMessage {
             edit: None,
             message,
+            past: AuditedPast::default(),
             target,
             fingerprint: None,
             replay_id: Some("id".to_owned()),
@@ -253,9 +250,19 @@ mod tests {
     fn record_names_the_replay_id_that_its_message_had() {
         let mut message = Message::default();
         message.properties.headers = Some([(ID.to_owned(), "earlier".into())].into());
-        let message = Arc::new(AuditedFields::default().extract(&message));
-        let record = AuditRecord::new(about(), &MovedMessage { message, ..entry(None) });
+        let past = AuditedFields::default().read_past(&message);
+        let record = AuditRecord::new(about(), &MovedMessage { past, ..entry(None) });
         assert_eq!(record.previous_replay_id.as_deref(), Some("earlier"));
+    }
+
+    #[test]
+    fn publisher_cannot_write_the_key_of_a_record() {
+        let mut message = Message::default();
+        message.properties.headers = Some([("x-redrive-audit-key".to_owned(), "orderId=1".into())].into());
+        let past = AuditedFields::default().read_past(&message);
+        let record =
+            AuditRecord::new(about(), &MovedMessage { message: message.into(), past, ..entry(None) });
+        assert_eq!(record.key, None);
     }
 
     #[test]

@@ -83,7 +83,7 @@ mod tests {
 
     use super::super::record::AuditSubject;
     use super::*;
-    use crate::replay_worker::transfer::MovedMessage;
+    use crate::replay_worker::transfer::{AuditedPast, MovedMessage};
 
     /// A record with two random ids.
     fn record(number: u64) -> AuditRecord {
@@ -94,6 +94,7 @@ mod tests {
             fingerprint: None,
             edit: None,
             message: message.into(),
+            past: AuditedPast::default(),
             target: None,
             replay_id: Some(random[32..].to_owned()),
             time: number,

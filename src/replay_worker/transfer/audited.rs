@@ -1,6 +1,7 @@
 //! The part of a message that its audit record needs. Copying all headers would take more memory and time than a typical
 //! body.
 
+use jiff::Timestamp;
 use redrive_replay::cause::Cause;
 use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::dead_letter::origin;
@@ -9,17 +10,22 @@ use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties, truncate};
+use redrive_replay::message::{HeaderValue, Message, Properties, truncate};
 use redrive_replay::plan::settings::RunSettings;
-
-// The released `MovedMessage` has no fields for these, so they reach the journal as headers.
-pub(in crate::replay_worker) const KEY: &str = "x-redrive-audit-key";
-pub(in crate::replay_worker) const ERROR_TYPE: &str = "x-redrive-audit-error-type";
-pub(in crate::replay_worker) const FAILED: &str = "x-redrive-audit-failed";
-pub(in crate::replay_worker) const PREVIOUS_REPLAY_ID: &str = "x-redrive-audit-previous-replay-id";
 
 /// A publisher can set the header to any text.
 const MAX_REPLAY_ID: usize = 64;
+
+/// What an audit record tells of a message's past. It is read before the replay changes the message.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct AuditedPast {
+    /// The id of its last replay.
+    pub(crate) previous_replay_id: Option<String>,
+    /// As `NAME=VALUE`. `None` unless the pipeline allows it, and then the following fields are `None` too.
+    pub(crate) key: Option<String>,
+    pub(crate) error_type: Option<String>,
+    pub(crate) failed: Option<Timestamp>,
+}
 
 #[derive(Default)]
 pub(crate) struct AuditedFields {
@@ -50,26 +56,29 @@ impl AuditedFields {
             |origin| (origin.exchange, origin.routing_key),
         );
         let listed = |name: &String| Some((name.clone(), message.properties.header(name)?.clone()));
-        let mut headers: HeaderTable = self.headers.iter().filter_map(listed).collect();
-        if let Some(id) = message.properties.header(header::ID).and_then(HeaderValue::as_text) {
-            headers.insert(PREVIOUS_REPLAY_ID.to_owned(), truncate(id, MAX_REPLAY_ID).into());
-        }
-        if let Some(location) = &self.key {
-            self.add_key_and_failure(message, location, &mut headers);
-        }
+        let headers = self.headers.iter().filter_map(listed).collect();
         let message_id = message.properties.message_id.clone();
         let properties = Properties { headers: Some(headers), message_id, ..Properties::default() };
         Message { exchange, routing_key, properties, ..Message::default() }
     }
 
-    fn add_key_and_failure(&self, message: &Message, location: &KeyLocation, headers: &mut HeaderTable) {
+    pub(in crate::replay_worker) fn read_past(&self, message: &Message) -> AuditedPast {
+        let id = message.properties.header(header::ID).and_then(HeaderValue::as_text);
+        let previous_replay_id = id.map(|id| truncate(id, MAX_REPLAY_ID).to_owned());
         let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
-        let rules = ExportRules { headers: None, with_bodies: matches!(location, KeyLocation::Body(_)) };
-        let Ok(key) = location.read(message, context, &rules) else { return };
-        headers.insert(KEY.to_owned(), location.label(&key).as_str().into());
-        headers.insert(ERROR_TYPE.to_owned(), Cause::read(message, context).summary().into());
-        if let Some(seconds) = self.frameworks.failure_time(message) {
-            headers.insert(FAILED.to_owned(), HeaderValue::Timestamp(seconds));
+        let key = self.key.as_ref().and_then(|location| {
+            let rules = ExportRules { headers: None, with_bodies: matches!(location, KeyLocation::Body(_)) };
+            Some(location.label(&location.read(message, context, &rules).ok()?))
+        });
+        if key.is_none() {
+            return AuditedPast { previous_replay_id, ..AuditedPast::default() };
+        }
+        let seconds = self.frameworks.failure_time(message);
+        AuditedPast {
+            previous_replay_id,
+            key,
+            error_type: Some(Cause::read(message, context).summary().to_owned()),
+            failed: seconds.and_then(|seconds| Timestamp::from_second(seconds.cast_signed()).ok()),
         }
     }
 }

@@ -24,7 +24,7 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
 use self::leased::LeasedClassification;
-use super::audited::AuditedFields;
+use super::audited::{AuditedFields, AuditedPast};
 use super::part::TransferPart;
 use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
 
@@ -44,6 +44,7 @@ pub(super) struct MessageContent {
     pub(super) outgoing: Option<Arc<PendingPublish>>,
     /// The message as it was read, without its body.
     pub(super) original: Arc<Message>,
+    pub(super) past: AuditedPast,
     /// The exchange and routing key that it is published to.
     pub(super) target: Option<(String, String)>,
     pub(super) replay_id: Option<String>,
@@ -225,6 +226,7 @@ impl Classification {
             Some(fields) => fields.extract(&message),
             None => without_body(&message),
         });
+        let past = self.audited.as_ref().map(|fields| fields.read_past(&message)).unwrap_or_default();
         let TransferPart { causes, tracking, .. } = &mut self.parts[part];
         let cause =
             causes.as_mut().map(|causes| causes.index_of(&message, tracking.returns.criteria.context()));
@@ -235,6 +237,7 @@ impl Classification {
             position,
             keyed_record: keyed_record(&message.properties),
             original,
+            past,
             ..MessageContent::default()
         };
         let return_key = ReturnKey::of(&message);

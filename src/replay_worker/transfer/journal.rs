@@ -9,11 +9,15 @@ use redrive_replay::engine::outcome::Checkpoint;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 
+use super::audited::AuditedPast;
+
 /// One moved message as the audit trail keeps it: never the body.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct MovedMessage {
     /// The message as it was read, without its body.
     pub message: Arc<Message>,
+    /// Its last replay, its key and its failure.
+    pub(crate) past: AuditedPast,
     /// The exchange and routing key that it was published to; `None` for a discard.
     pub target: Option<(String, String)>,
     /// Its fingerprint in the replayed queue.

@@ -4,7 +4,7 @@
 //! reads that need none. If the session is lost, `opening` connects again. Deliveries pass `classification` on their way to
 //! the run. Bounded channels connect the parts, and a message that stays in the queue takes only a few bytes of memory.
 
-pub(super) mod audited;
+mod audited;
 mod checklist;
 mod classification;
 mod driver;
@@ -21,7 +21,7 @@ use redrive_replay::settings::ReplayControls;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::audited::AuditedFields;
+pub(crate) use self::audited::{AuditedFields, AuditedPast};
 pub(crate) use self::checklist::{SharedChecklist, UnmovedMessages};
 use self::driver::Driver;
 pub(crate) use self::host::{RunHost, SurveyFindings};

@@ -141,6 +141,7 @@ impl Driver<'_> {
         // The contents stay, because a failed record is repeated.
         let entry = |content: &MessageContent| MovedMessage {
             message: content.original.clone(),
+            past: content.past.clone(),
             target: content.target.clone(),
             fingerprint: content.fingerprint,
             replay_id: content.replay_id.clone(),

@@ -1,8 +1,10 @@
-//! Reads a user's file up to a size limit, in UTF-8 or UTF-16.
+//! Reads a user's file up to a size limit.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
+
+use crate::brokers::text_file::{NotText, decode};
 
 /// The size above which an input is refused.
 #[derive(Clone, Copy, Debug)]
@@ -21,17 +23,15 @@ pub(crate) enum InputFileError {
     Unreadable(#[from] io::Error),
     #[error("is larger than {} MiB{}", .0.mebibytes, .0.explanation)]
     TooLarge(SizeLimit),
-    #[error("is not text in UTF-8 or UTF-16")]
-    UnknownEncoding,
-    #[error("is not text: it contains a zero byte")]
-    ZeroByte,
+    #[error(transparent)]
+    NotText(#[from] NotText),
     #[error("contains no file that ends with .yaml, .yml or .json")]
     NoManifestInDirectory,
 }
 
 /// The text of a file, or of standard input for `-`.
 pub(crate) fn read_text(argument: &str, limit: SizeLimit) -> Result<String, InputFileError> {
-    to_text(read_bytes(argument, limit)?)
+    Ok(decode(&read_bytes(argument, limit)?)?.into_owned())
 }
 
 /// The content of a file, or of standard input for `-`.
@@ -44,7 +44,7 @@ pub(crate) fn read_bytes(argument: &str, limit: SizeLimit) -> Result<Vec<u8>, In
 }
 
 pub(crate) fn file_text(path: &Path, limit: SizeLimit) -> Result<String, InputFileError> {
-    to_text(file_bytes(path, limit)?)
+    Ok(decode(&file_bytes(path, limit)?)?.into_owned())
 }
 
 fn file_bytes(path: &Path, limit: SizeLimit) -> Result<Vec<u8>, InputFileError> {
@@ -63,24 +63,4 @@ pub(crate) fn read_limited(file: impl Read, limit: SizeLimit) -> Result<Vec<u8>,
         return Err(InputFileError::TooLarge(limit));
     }
     Ok(bytes)
-}
-
-pub(crate) fn to_text(bytes: Vec<u8>) -> Result<String, InputFileError> {
-    let text = decode(bytes).ok_or(InputFileError::UnknownEncoding)?;
-    if text.contains('\0') {
-        return Err(InputFileError::ZeroByte);
-    }
-    Ok(text)
-}
-
-/// Reads UTF-8, and UTF-16 with a byte order mark, as PowerShell writes it.
-fn decode(bytes: Vec<u8>) -> Option<String> {
-    let unit: fn([u8; 2]) -> u16 = match bytes.get(..2) {
-        Some([0xff, 0xfe]) => u16::from_le_bytes,
-        Some([0xfe, 0xff]) => u16::from_be_bytes,
-        _ => return String::from_utf8(bytes).ok(),
-    };
-    let (units, rest) = bytes[2..].as_chunks::<2>();
-    let units: Vec<u16> = units.iter().copied().map(unit).collect();
-    String::from_utf16(&units).ok().filter(|_| rest.is_empty())
 }

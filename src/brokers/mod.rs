@@ -24,5 +24,6 @@ pub mod rabbitmq;
 mod session_tasks;
 #[cfg(feature = "sqs")]
 pub(crate) mod sqs;
+pub(crate) mod text_file;
 #[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
 mod unneeded_lock;

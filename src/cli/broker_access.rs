@@ -22,14 +22,15 @@ use self::nats::NatsArguments;
 use super::escape::clean;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::cluster::Connected;
+use crate::actions::credentials;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
-use crate::actions::{credentials, input_file};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::nats_url::NatsUrl;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::brokers::rabbitmq::connection::EndpointParts;
+use crate::brokers::text_file::{self, NotText};
 use crate::resources::{Broker, KafkaBroker, NatsBroker, RetryPipeline, SqsBroker};
 
 /// The variable with the password of the broker user.
@@ -485,22 +486,20 @@ fn variable(name: &str) -> Option<String> {
 }
 
 /// Reads a password or token file without the trailing line break that editors and `echo` add.
-fn read_secret(flag: &'static str, file: &PathBuf) -> Result<String, BrokerAccessError> {
-    std::fs::read_to_string(file)
+fn read_secret(flag: &'static str, file: &Path) -> Result<String, BrokerAccessError> {
+    text_file::read(file)
         .map(|text| text.trim_end_matches(['\r', '\n']).to_owned())
-        .map_err(|source| BrokerAccessError::UnreadableFile { flag, path: file.clone(), source })
+        .map_err(|source| BrokerAccessError::UnreadableFile { flag, path: file.to_owned(), source })
 }
 
-/// Reads a PEM file as UTF-8. A file that is not text is returned unchanged, so that the parser names the format to use.
+/// Reads a PEM file, and returns it in UTF-8.
 fn read_pem(flag: &'static str, file: Option<&Path>) -> Result<Option<Vec<u8>>, BrokerAccessError> {
+    const NOT_PEM: &str = "it is not UTF-8 text: save it as UTF-8, and convert DER or PKCS#12 to PEM";
     let Some(file) = file else { return Ok(None) };
-    let bytes = std::fs::read(file).map_err(|source| BrokerAccessError::UnreadableFile {
-        flag,
-        path: file.to_owned(),
-        source,
-    })?;
-    let text = input_file::to_text(bytes.clone());
-    Ok(Some(text.map_or(bytes, |text| text.trim_start_matches('\u{feff}').into())))
+    let unreadable = |source| BrokerAccessError::UnreadableFile { flag, path: file.to_owned(), source };
+    let bytes = std::fs::read(file).map_err(unreadable)?;
+    let text = text_file::decode(&bytes).map_err(|NotText| unreadable(io::Error::other(NOT_PEM)))?;
+    Ok(Some(text.as_bytes().to_vec()))
 }
 
 #[cfg(test)]

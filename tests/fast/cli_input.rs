@@ -50,10 +50,12 @@ fn a_manifest_without_a_namespace_takes_that_of_the_context_or_of_the_flag() {
 
 #[test]
 fn binary_input_is_refused() {
-    for bytes in [&b"\xff\xfe\x00"[..], b"a: \xc3\x28", b"\xfe\xff\xd8\x00"] {
-        assert_eq!(errors_of(bytes), ": is not text in UTF-8 or UTF-16\n");
+    for bytes in [&b"\xff\xfe\x00"[..], b"a: \xc3\x28", b"\xfe\xff\xd8\x00", b"a: \0"] {
+        assert_eq!(
+            errors_of(bytes),
+            ": is not UTF-8 text: save it as UTF-8, or as UTF-16 with a byte order mark\n"
+        );
     }
-    assert_eq!(errors_of(b"a: \0"), ": is not text: it contains a zero byte\n");
 }
 
 #[test]

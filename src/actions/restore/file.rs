@@ -1,12 +1,14 @@
 //! An export that can be read twice: first to check it, then to publish it.
 
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read as _, Seek};
 use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
 
-use crate::actions::input_file::{InputFileError, SizeLimit, read_bytes, to_text};
+use crate::actions::input_file::{InputFileError, SizeLimit, read_bytes};
+use crate::brokers::text_file;
 
 /// The size limit for pipes and UTF-16 files, which are buffered in memory.
 const BUFFER_LIMIT: SizeLimit = SizeLimit { mebibytes: 256, explanation: ": save it as a file in UTF-8" };
@@ -77,8 +79,10 @@ impl ExportFile {
             return Ok(Self { input: ExportInput::new(Box::new(file)), line: 0 });
         }
         let mut bytes = read_bytes(path, BUFFER_LIMIT)?;
-        if !bytes.starts_with(&GZIP_MAGIC) {
-            bytes = to_text(bytes)?.into_bytes();
+        if !bytes.starts_with(&GZIP_MAGIC)
+            && let Cow::Owned(converted) = text_file::decode(&bytes)?
+        {
+            bytes = converted.into_bytes();
         }
         Ok(Self::from_bytes(bytes))
     }

@@ -11,8 +11,9 @@ use sha2::{Digest, Sha256};
 
 use super::file::{ExportFile, GZIP_MAGIC};
 use super::messages::ExportMessages;
-use crate::actions::input_file::{InputFileError, SizeLimit, read_limited, to_text};
+use crate::actions::input_file::{InputFileError, SizeLimit, read_limited};
 use crate::actions::readable_queue::ReadableQueue;
+use crate::brokers::text_file;
 
 /// It applies before and after decompression.
 pub(crate) const UPLOAD_LIMIT: SizeLimit = SizeLimit { mebibytes: 16, explanation: ": use redrive restore" };
@@ -49,7 +50,7 @@ impl UploadedExport {
         } else {
             read_limited(file, UPLOAD_LIMIT)?
         };
-        let export = Self(to_text(bytes)?.into_bytes().into());
+        let export = Self(text_file::decode(&bytes).map_err(InputFileError::NotText)?.as_bytes().into());
         let mut lines = export.open();
         while let Some(line) = lines.next_line().map_err(InputFileError::Unreadable)? {
             if line.len() > MAX_LINE_MEBIBYTES << 20 {
@@ -119,7 +120,7 @@ mod tests {
     #[rstest]
     #[case::expands(gzip(&b" ".repeat(1 << 20)).repeat(17), "larger than 16 MiB")]
     #[case::long_line(b"x".repeat(3 << 20), "line 1 is larger than 2 MiB")]
-    #[case::binary(b"PK\0".to_vec(), "is not text")]
+    #[case::binary(b"PK\0".to_vec(), "save it as UTF-8")]
     #[case::killed_replay(br#"{"unfinishedDiscard":{"uid":"u","auditFile":"a"}}"#.to_vec(), "has not finished")]
     fn unusable_upload_is_refused(#[case] file: Vec<u8>, #[case] wanted: &str) {
         let error = UploadedExport::decode(&file).err().unwrap().to_string();

@@ -1,12 +1,12 @@
 //! Access tokens that another process renews in a file, while a command runs for longer than one token lasts.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 
 use super::connection::{Credentials, parse_token};
+use crate::brokers::text_file;
 
 /// The file of each token. Callers of the library construct [`Credentials`], so it can't get a field for this.
 static TOKEN_FILES: Mutex<BTreeMap<String, PathBuf>> = Mutex::new(BTreeMap::new());
@@ -23,7 +23,7 @@ impl Credentials {
     pub(super) fn current(&self) -> Self {
         let renewed = self.token().and_then(|token| {
             let file = TOKEN_FILES.lock().get(token)?.clone();
-            parse_token(&fs::read_to_string(file).ok()?).ok()
+            parse_token(&text_file::read(&file).ok()?).ok()
         });
         renewed.unwrap_or_else(|| self.clone())
     }
@@ -31,6 +31,8 @@ impl Credentials {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

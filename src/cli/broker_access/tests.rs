@@ -123,3 +123,20 @@ fn client_certificate_needs_tls_and_is_kept_in_suggested_commands() {
         assert!(error.starts_with(start), "{error}");
     }
 }
+
+#[test]
+fn password_file_is_decoded_by_its_byte_order_mark() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for content in [&b"\xef\xbb\xbfpw\n"[..], b"\xff\xfep\0w\0\r\0\n\0"] {
+        std::fs::write(&file, content).unwrap();
+        assert_eq!(read_secret("--password-file", file.path()).unwrap(), "pw");
+    }
+}
+
+#[test]
+fn binary_certificate_is_refused_with_the_format_to_use() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, b"\x30\x82\x01\x0a").unwrap();
+    let error = read_pem("--ca", Some(file.path())).unwrap_err().to_string();
+    assert!(error.starts_with("--ca") && error.ends_with("to PEM"), "{error}");
+}

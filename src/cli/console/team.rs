@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
 
+use crate::brokers::text_file;
 use crate::cli::cluster::{Cluster, ClusterError};
 use crate::cli::log::{LOG, LOG_FORMAT, LogFormat, start_logging};
 use crate::cli::signals::{SignalError, stop_on_signals};
@@ -38,7 +39,7 @@ pub(in crate::cli) enum TeamConsoleError {
 }
 
 pub(super) async fn serve(file: &Path, cluster: &Cluster) -> Result<(), TeamConsoleError> {
-    let text = std::fs::read_to_string(file)
+    let text = text_file::read(file)
         .map_err(|source| TeamConsoleError::ReadSettings { path: file.to_owned(), source })?;
     let settings = TeamSettings::from_yaml(&text)
         .map_err(|source| TeamConsoleError::InvalidSettings { path: file.to_owned(), source })?;

@@ -43,7 +43,7 @@ pub(super) fn read(
 }
 
 fn parse(text: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Observed), DefinitionsFileError> {
-    let export: DefinitionsExport = serde_json::from_str(text.trim_start_matches('\u{feff}'))?;
+    let export: DefinitionsExport = serde_json::from_str(text)?;
     let vhosts = export.vhosts();
     let version = export.version();
     let vhost = match (vhost, vhosts.first()) {

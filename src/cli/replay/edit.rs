@@ -49,10 +49,7 @@ impl EditArguments {
             target: None,
             set_headers: headers.collect(),
             remove_headers: self.remove_header.clone(),
-            patch: file
-                .as_ref()
-                .or(self.patch.as_ref())
-                .map(|text| text.trim_start_matches('\u{feff}').trim().to_owned()),
+            patch: file.as_ref().or(self.patch.as_ref()).map(|text| text.trim().to_owned()),
         };
         if edit == ReplayEdit::default() {
             return Ok(());

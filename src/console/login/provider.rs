@@ -25,6 +25,7 @@ use super::provider_error::ProviderError::{self, InvalidToken, NoToken, NoUserin
 use super::setup_error::LoginSetupError;
 use super::signing_key::ProviderSigningKey;
 use super::transport::ProviderTransport;
+use crate::brokers::text_file;
 use crate::console::settings::OidcSettings;
 
 /// How long a discovery result is cached. It is short, so that visitors aren't sent to a provider that is down.
@@ -185,7 +186,7 @@ impl IdentityProvider {
 
 /// Read for each login, so that a rotated secret needs no restart.
 fn read_client_secret(settings: &OidcSettings) -> io::Result<ClientSecret> {
-    let why = match std::fs::read_to_string(&settings.client_secret_file) {
+    let why = match text_file::read(&settings.client_secret_file) {
         Ok(secret) if secret.trim().is_empty() => "is empty: write the client secret into it".to_owned(),
         Ok(secret) => return Ok(ClientSecret::new(secret.trim().to_owned())),
         Err(error) => format!("can't be read: {error}"),

@@ -9,6 +9,7 @@ use reqwest::{Certificate, Client};
 use tokio::sync::Semaphore;
 
 use super::setup_error::LoginSetupError;
+use crate::brokers::text_file;
 use crate::console::settings::{OidcSettings, is_confidential};
 
 /// The timeout of a call, including the wait for a free slot.
@@ -29,9 +30,9 @@ impl ProviderTransport {
             // No connection reuse: an authorization code works once, so a call on a stale connection can't be retried.
             .pool_max_idle_per_host(0);
         if let Some(file) = &settings.ca_file {
-            let pem = std::fs::read(file)
+            let pem = text_file::read(file)
                 .map_err(|source| LoginSetupError::ReadCaFile { path: file.clone(), source })?;
-            let roots = Certificate::from_pem_bundle(&pem).ok().filter(|roots| !roots.is_empty());
+            let roots = Certificate::from_pem_bundle(pem.as_bytes()).ok().filter(|roots| !roots.is_empty());
             builder =
                 builder.tls_certs_only(roots.ok_or_else(|| LoginSetupError::NoCertificates(file.clone()))?);
         } else if settings.issuer.url().scheme() == "http" {

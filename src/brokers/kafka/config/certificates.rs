@@ -11,9 +11,9 @@ use x509_parser::parse_x509_certificate;
 use x509_parser::x509::{X509Name, X509Version};
 
 use super::error::ConfigError;
-use super::file;
 use super::jks::{self, JksEntry};
 use super::settings::SettingsOrigin;
+use crate::brokers::text_file;
 
 const CERTIFICATE: &str = "CERTIFICATE";
 const PRIVATE_KEY: &str = "PRIVATE KEY";
@@ -65,15 +65,16 @@ impl CertificateStore {
             return Self::from_jks(setting, content, access)
                 .ok_or_else(|| ConfigError::invalid(setting, "can't be opened", "check its password"));
         }
-        let text = file::to_text(content);
-        if text.contains("-----BEGIN ") {
+        if let Ok(text) = text_file::decode(content)
+            && text.contains("-----BEGIN ")
+        {
             return Self::from_pem(setting, &text);
         }
         if access.origin == SettingsOrigin::Secret {
             let advice = "add its content in PEM as the key ca.crt, or as tls.crt and tls.key";
             return Err(ConfigError::invalid(
                 setting,
-                "is neither PEM nor JKS, as a Secret requires",
+                "is neither PEM in UTF-8 nor JKS, as a Secret requires",
                 advice,
             ));
         }
@@ -103,7 +104,7 @@ impl CertificateStore {
             ConfigError::invalid(
                 setting,
                 "can't be opened",
-                "check its password, and that it is PEM, JKS or PKCS#12",
+                "check its password, and that it is PEM in UTF-8, JKS or PKCS#12",
             )
         })?;
         let mut store = Self { setting: setting.to_owned(), blocks: Vec::new(), authorities: Vec::new() };

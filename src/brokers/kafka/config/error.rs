@@ -1,6 +1,7 @@
 //! Errors in the settings of a client.
 
 use crate::brokers::sqs::credentials::CredentialSourceError;
+use crate::brokers::text_file::NotText;
 
 /// Each message names the setting and the remedy, and never a value that could be secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -22,6 +23,8 @@ pub(crate) enum ConfigError {
     Syntax(usize),
     #[error("{file} can't be read: {reason}")]
     Unreadable { file: String, reason: String },
+    #[error("{file} {NotText}")]
+    NotText { file: String },
     #[error(transparent)]
     AwsCredentials(#[from] CredentialSourceError),
 }
@@ -29,6 +32,10 @@ pub(crate) enum ConfigError {
 impl ConfigError {
     pub(super) fn missing(setting: impl Into<String>, advice: &'static str) -> Self {
         Self::Missing { setting: setting.into(), advice }
+    }
+
+    pub(super) fn not_text(file: &str) -> impl FnOnce(NotText) -> Self {
+        move |NotText| Self::NotText { file: file.to_owned() }
     }
 
     pub(super) fn invalid(setting: &str, problem: &'static str, advice: &'static str) -> Self {

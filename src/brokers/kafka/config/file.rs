@@ -5,10 +5,11 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use encoding_rs::{UTF_8, WINDOWS_1252};
 use java_properties::{LineContent, PropertiesIter};
 
 use super::error::ConfigError;
+use crate::brokers::text_file::{self, NotText};
 
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
@@ -34,15 +35,20 @@ pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// UTF-8, UTF-16 with a byte order mark, or else Latin-1, which is Java's encoding for properties.
-pub(super) fn to_text(bytes: &[u8]) -> String {
-    let encoding: &'static Encoding = if str::from_utf8(bytes).is_ok() { UTF_8 } else { WINDOWS_1252 };
-    encoding.decode(bytes).0.into_owned()
+/// The file in the syntax of Java's properties. Java declares Latin-1 for them, which `encoding_rs` calls Windows-1252.
+/// kcat's lines declare no character set, and the names of their settings are ASCII.
+fn to_properties(content: &[u8]) -> Result<String, NotText> {
+    let properties = text_file::decode_as(WINDOWS_1252, content)?;
+    if is_for_kcat(&properties) {
+        Ok(text_file::decode(content)?.replace('\\', r"\\"))
+    } else {
+        Ok(properties.into_owned())
+    }
 }
 
 /// The last of repeated settings counts, as in both clients.
-pub(super) fn parse(text: &str) -> Result<BTreeMap<String, String>, ConfigError> {
-    let text = if is_for_kcat(text) { text.replace('\\', r"\\") } else { text.to_owned() };
+pub(super) fn parse(content: &[u8]) -> Result<BTreeMap<String, String>, ConfigError> {
+    let text = to_properties(content).map_err(ConfigError::not_text("the client configuration"))?;
     let lines: Vec<_> = text.lines().collect();
     let mut values = BTreeMap::new();
     for line in PropertiesIter::new_with_encoding(text.as_bytes(), UTF_8) {

@@ -14,6 +14,7 @@ use super::tls::TlsSettings;
 use super::{file, http};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
+use crate::brokers::text_file;
 
 const MECHANISM: &str = "sasl.mechanism";
 const USERNAME: &str = "sasl.username";
@@ -190,7 +191,10 @@ impl TokenSource {
             .require(TOKEN_URL, "write the URL that issues tokens, or file:PATH for a file with one")?;
         let file_url = Url::parse(&url.value).ok().filter(|url| url.scheme() == "file");
         if let Some(path) = file_url.and_then(|url| url.to_file_path().ok()) {
-            let fixed = Self::fixed(&url, &file::to_text(&settings.read_file(&url, &path)?))?;
+            let content = settings.read_file(&url, &path)?;
+            let file = format!("the file in {}", url.name);
+            let fixed =
+                Self::fixed(&url, &text_file::decode(&content).map_err(ConfigError::not_text(&file))?)?;
             // A pipe can be read only once.
             let can_change = settings.origin == SettingsOrigin::LocalFile && path.is_file();
             return Ok(if can_change { Self::File(path) } else { fixed });
@@ -232,7 +236,7 @@ fn parse_extensions(setting: &ClientSetting) -> Result<BTreeMap<String, String>,
 
 /// `None` if it is unreadable or empty.
 pub(crate) fn read_token_file(path: &Path) -> Option<String> {
-    Some(file::to_text(&file::read(path).ok()?).trim().to_owned()).filter(|token| !token.is_empty())
+    Some(text_file::decode(&file::read(path).ok()?).ok()?.trim().to_owned()).filter(|token| !token.is_empty())
 }
 
 /// `Null` unless the token is a JWT. Only the broker verifies them.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::error::ConfigError;
-use super::file;
 use super::settings::{ClientSettings, SettingsOrigin};
+use crate::brokers::text_file;
 
 const FILE_KEY: &str = "client.properties";
 
@@ -37,11 +37,15 @@ impl<'a> SecretSource<'a> {
         }
         for (key, value) in self.data.iter().filter(|(key, value)| *key != FILE_KEY && !value.is_empty()) {
             if let Some(name) = self.setting_of(key).filter(|_| !settings.names_file(key)) {
-                settings.add(name, &format!("the key {key}"), file::to_text(value))?;
+                let written = format!("the key {key}");
+                let text = text_file::decode(value).map_err(ConfigError::not_text(&written))?;
+                settings.add(name, &written, text.into_owned())?;
             }
         }
         if let Some(ca) = self.ca {
-            settings.replace("ssl.ca.pem", "the key ca.crt", &file::to_text(ca));
+            let written = "the key ca.crt";
+            let text = text_file::decode(ca).map_err(ConfigError::not_text(written))?;
+            settings.replace("ssl.ca.pem", written, &text);
         }
         for (pem, store) in REPLACED_STORES {
             if settings.has_prefix(pem) {

@@ -71,7 +71,7 @@ impl ClientSettings {
     }
 
     pub(super) fn add_file(&mut self, content: &[u8]) -> Result<(), ConfigError> {
-        for (name, value) in file::parse(&file::to_text(content))? {
+        for (name, value) in file::parse(content)? {
             self.add(&name, &name, value)?;
         }
         Ok(())

@@ -42,17 +42,33 @@ fn files_of_java_and_kcat_give_the_same_login_in_every_encoding() {
     assert_eq!(expected.to_secret()["sasl.password"], "hunter\\ \";ä".as_bytes());
     let marked = format!("\u{feff}{kcat}");
     let utf_16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let latin_1: Vec<u8> = kcat.chars().map(|character| character as u8).collect();
-    for content in [kcat.as_bytes(), marked.as_bytes(), &utf_16, &latin_1] {
+    for content in [kcat.as_bytes(), marked.as_bytes(), &utf_16] {
         assert_eq!(from_file(content).unwrap(), expected);
     }
+}
+
+#[rstest]
+#[case::latin_1(b"ssl.key.password=\xe4", "ä")]
+#[case::bytes_that_are_also_utf_8(b"ssl.key.password=\xc3\xa4", "Ã¤")]
+#[case::byte_order_mark(b"\xef\xbb\xbfssl.key.password=\xc3\xa4", "ä")]
+fn file_for_java_is_latin_1_unless_it_has_a_byte_order_mark(#[case] content: &[u8], #[case] expected: &str) {
+    assert_eq!(super::file::parse(content).unwrap()["ssl.key.password"], expected);
+}
+
+#[test]
+fn file_for_kcat_and_key_of_a_secret_are_refused_in_latin_1() {
+    assert!(matches!(from_file(b"sasl.password=\xe4"), Err(ConfigError::NotText { .. })));
+    let data = BTreeMap::from([("password".to_owned(), b"\xe4".to_vec())]);
+    let refused = KafkaEndpoint::from_secret(SecretSource::new(&data));
+    assert_eq!(refused, Err(ConfigError::NotText { file: "the key password".to_owned() }));
 }
 
 #[rstest]
 #[case::kcat("ssl.key.location", r"a\\b")]
 #[case::java("ssl.keystore.location", r"a\b")]
 fn backslash_is_an_escape_only_in_a_file_for_java(#[case] other_setting: &str, #[case] expected: &str) {
-    let settings = super::file::parse(&format!("ssl.key.password=a\\\\b\n{other_setting}=key")).unwrap();
+    let settings =
+        super::file::parse(format!("ssl.key.password=a\\\\b\n{other_setting}=key").as_bytes()).unwrap();
     assert_eq!(settings["ssl.key.password"], expected);
 }
 

@@ -7,6 +7,7 @@ use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher;
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder};
 use parking_lot::Mutex;
 
 const FIRST: Duration = Duration::from_secs(1);
@@ -15,17 +16,16 @@ const LONGEST: Duration = Duration::from_secs(120);
 /// The interval between checks of a failure that no retry can fix.
 pub(crate) const SLOW_RECHECK: Duration = Duration::from_secs(300);
 
-/// Failures in a row, by UID.
+/// The remaining delays of each failing resource, by UID.
 #[derive(Debug, Default)]
-pub(crate) struct ReconcileBackoff(Mutex<HashMap<String, u32>>);
+pub(crate) struct ReconcileBackoff(Mutex<HashMap<String, ExponentialBackoff>>);
 
 impl ReconcileBackoff {
     /// Counts a failure and returns the delay before the next attempt.
     pub(crate) fn next(&self, uid: &str) -> Duration {
-        let mut failures = self.0.lock();
-        let count = failures.entry(uid.to_owned()).or_default();
-        *count += 1;
-        jittered(delay(*count))
+        let mut failing = self.0.lock();
+        let delays = failing.entry(uid.to_owned()).or_insert_with(|| doubling_up_to(LONGEST).build());
+        jittered(delays.next().unwrap_or(LONGEST))
     }
 
     /// Resets the backoff of a resource that was reconciled or deleted.
@@ -34,9 +34,9 @@ impl ReconcileBackoff {
     }
 }
 
-fn delay(failures: u32) -> Duration {
-    let doublings = failures.saturating_sub(1).min(16);
-    FIRST.saturating_mul(1 << doublings).min(LONGEST)
+/// Delays that never end. They have no jitter, because that of `backon` can double the longest delay: use [`jittered`].
+pub(crate) const fn doubling_up_to(longest: Duration) -> ExponentialBuilder {
+    ExponentialBuilder::new().with_min_delay(FIRST).with_max_delay(longest).without_max_times()
 }
 
 /// Spreads a wait over ± 20 %, so that resources which failed together are not retried together.
@@ -52,9 +52,8 @@ mod tests {
 
     #[test]
     fn backoff_grows_to_a_limit_and_resets_after_a_success() {
-        assert_eq!(delay(1), FIRST);
-        assert_eq!(delay(4), Duration::from_secs(8));
-        assert_eq!(delay(u32::MAX), LONGEST);
+        let seconds = doubling_up_to(LONGEST).build().map(|delay| delay.as_secs());
+        assert_eq!(Vec::from_iter(seconds.take(9)), [1, 2, 4, 8, 16, 32, 64, 120, 120]);
         let backoff = ReconcileBackoff::default();
         for _ in 0..20 {
             backoff.next("a");

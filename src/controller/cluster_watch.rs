@@ -9,6 +9,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::Retryable as _;
 use futures::future::join_all;
 use futures::{Stream, StreamExt};
 use kube::api::ListParams;
@@ -21,7 +22,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use crate::controller::GuardedPipeline;
-use crate::controller::backoff::jittered;
+use crate::controller::backoff::{doubling_up_to, jittered};
 use crate::controller::pipeline_name::PipelineName;
 use crate::kubernetes::rabbitmq_cluster::facts::{self, ClusterFacts, ClusterName};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
@@ -34,8 +35,7 @@ pub(crate) struct ClusterWatch {
     pub(crate) triggers: mpsc::Sender<PipelineName>,
 }
 
-/// The delay before the watch is retried; it doubles up to `LONGEST`.
-const FIRST: Duration = Duration::from_secs(1);
+/// The longest delay before the watch is retried.
 const LONGEST: Duration = Duration::from_secs(30);
 
 /// Watches all clusters until the shutdown. Without cluster-wide permission it watches only `namespaces`.
@@ -82,25 +82,23 @@ async fn watch(client: &Client, namespace: Option<String>, wake: &ClusterWatch) 
 
 /// Waits until the kind is served and may be listed. A watch would log a warning at each attempt.
 async fn possible(api: &Api<DynamicObject>) {
-    let mut wait = FIRST;
-    let mut is_told = false;
-    loop {
-        let asked = api.list_metadata(&ListParams::default().limit(1)).await;
-        let why = match asked {
-            Ok(_) => return,
-            Err(kube::Error::Api(status)) if status.code == 404 => "their CRD is not installed".to_owned(),
-            Err(kube::Error::Api(status)) => status.message,
-            Err(error) => error.to_string(),
+    let mut is_logged = false;
+    let log_once = |error: &kube::Error, _| {
+        let why = match error {
+            kube::Error::Api(status) if status.code == 404 => "their CRD is not installed".to_owned(),
+            kube::Error::Api(status) => status.message.clone(),
+            error => error.to_string(),
         };
-        if !std::mem::replace(&mut is_told, true) {
+        if !std::mem::replace(&mut is_logged, true) {
             tracing::info!(
                 why,
                 "RabbitmqClusters can't be watched: pipelines that refer to one check it at each poll"
             );
         }
-        tokio::time::sleep(jittered(wait)).await;
-        wait = (wait * 2).min(LONGEST);
-    }
+    };
+    let one = ListParams::default().limit(1);
+    let retries = (|| api.list_metadata(&one)).retry(doubling_up_to(LONGEST));
+    let _ = retries.adjust(|_, delay| delay.map(jittered)).notify(log_once).await;
 }
 
 /// Handles watch events until the CRD or the permission to watch is removed.

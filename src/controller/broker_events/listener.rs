@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use backon::BackoffBuilder as _;
 use tokio::time::MissedTickBehavior;
 
 use super::EventSource;
 use super::registry::ListenedBroker;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::rabbitmq::events::{EventConsumer, EventsError};
-use crate::controller::backoff::jittered;
+use crate::controller::backoff::{doubling_up_to, jittered};
 
-/// The delay before the first reconnect; it doubles up to `LONGEST`.
-const FIRST: Duration = Duration::from_secs(1);
+/// The longest delay before a reconnect.
 const LONGEST: Duration = Duration::from_secs(60);
 
 /// The duration of a connection loss from which it is reported.
@@ -24,7 +24,7 @@ const CHECK: Duration = Duration::from_secs(30);
 /// Listens until it is aborted.
 pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: AddressGuard) {
     let address = wanted.endpoint.amqp.to_string();
-    let mut wait = FIRST;
+    let mut delays = doubling_up_to(LONGEST).build();
     let mut silent_since = Instant::now();
     let mut logged = None;
     loop {
@@ -33,7 +33,7 @@ pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: 
                 tracing::info!(broker = address, vhost = wanted.vhost, "reading the broker's events");
                 place.connected();
                 let why = listen(&mut events, &place).await;
-                wait = FIRST;
+                delays = doubling_up_to(LONGEST).build();
                 silent_since = Instant::now();
                 logged = None;
                 why
@@ -51,8 +51,7 @@ pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: 
             tracing::warn!(broker = address, %why, "can't read the broker's events");
             logged = Some(text);
         }
-        tokio::time::sleep(jittered(wait)).await;
-        wait = (wait * 2).min(LONGEST);
+        tokio::time::sleep(jittered(delays.next().unwrap_or(LONGEST))).await;
     }
 }
 

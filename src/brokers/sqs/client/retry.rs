@@ -3,6 +3,7 @@
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder};
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -11,28 +12,27 @@ use super::errors::CallFailure;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// No attempt starts later, so a call ends well within a lease and within the five minutes of deduplication.
 const RETRY_TIME: Duration = Duration::from_secs(30);
-const FIRST_PAUSE: Duration = Duration::from_millis(50);
-const MAX_RETRIES: u32 = 7;
+/// The jitter makes each pause up to twice as long.
+const PAUSES: ExponentialBuilder =
+    ExponentialBuilder::new().with_min_delay(Duration::from_millis(25)).with_jitter().with_max_times(7);
 
 pub(super) struct Backoff {
     began: Instant,
-    retries: u32,
+    pauses: ExponentialBackoff,
 }
 
 impl Backoff {
     pub(super) fn start() -> Self {
-        Self { began: Instant::now(), retries: 0 }
+        Self { began: Instant::now(), pauses: PAUSES.build() }
     }
 
     /// Waits for the next attempt. False if there is none.
     pub(super) async fn pause(&mut self) -> bool {
-        if self.retries == MAX_RETRIES || self.began.elapsed() > RETRY_TIME {
+        let Some(pause) = self.pauses.next().filter(|_| self.began.elapsed() <= RETRY_TIME) else {
             return false;
-        }
-        let percent = 50 + (random() % 50) as u32;
-        tracing::debug!(retries = self.retries, "repeating a request");
-        sleep(FIRST_PAUSE * (1 << self.retries) * percent / 100).await;
-        self.retries += 1;
+        };
+        tracing::debug!(?pause, "repeating a request");
+        sleep(pause).await;
         true
     }
 }

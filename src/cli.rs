@@ -59,6 +59,7 @@ mod suggested_command;
 mod table;
 mod units;
 mod version;
+mod wrap;
 mod yaml;
 
 use std::ffi::{OsStr, OsString};

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use redrive_replay::count::with_separators;
+
 /// The RabbitMQ version to plan for without a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Version {
@@ -139,21 +141,12 @@ pub(super) fn bytes(number: f64) -> String {
 
 /// A count with commas between thousands.
 pub(super) fn count(number: f64) -> String {
-    let digits = format!("{:.0}", number.ceil());
-    let mut text = String::with_capacity(digits.len() * 4 / 3);
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
+    with_separators(number.ceil())
 }
 
 /// A whole [`count`].
 pub(in crate::cli) fn number(whole: i64) -> String {
-    #[expect(clippy::cast_precision_loss, reason = "no queue holds 2^53 messages")]
-    count(whole as f64)
+    with_separators(whole)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use redrive_topology::names::counted;
 
 use super::manifest::ImportedManifest;
 use crate::cli::replay::text::{clean, number};
+use crate::cli::wrap::at_spaces;
 
 /// The maximum number of queues that the report lists individually.
 const LISTED: usize = 50;
@@ -57,13 +58,8 @@ pub(super) fn comments(described: &ImportedPipeline) -> String {
 /// Breaks a remark at spaces. A command at its end gets one line, so that it can be copied.
 fn wrap_remark(remark: &str) -> Vec<String> {
     let (prose, command) = remark.split_at(remark.find(" rabbitmqctl ").unwrap_or(remark.len()));
-    let mut lines: Vec<String> = Vec::new();
-    for word in prose.split(' ') {
-        match lines.last_mut() {
-            Some(line) if line.len() + word.len() < COMMENT_WIDTH => line.extend([" ", word]),
-            _ => lines.push(word.to_owned()),
-        }
-    }
+    let mut lines =
+        Vec::from_iter(textwrap::wrap(prose, at_spaces(COMMENT_WIDTH)).into_iter().map(String::from));
     lines.extend((!command.is_empty()).then(|| format!(" {command}")));
     lines
 }

@@ -1,21 +1,33 @@
 //! A scrape has every metric of docs/reference/metrics.md, and no series of a deleted resource.
 
 use std::collections::BTreeSet;
+use std::net::TcpListener;
+use std::process::Stdio;
 
 use redrive::ops::metrics::MetricsFormat;
 use serde_json::json;
+use tokio::process::Command;
 
 use crate::support::amqp::{Wire, numbered};
 use crate::support::proxy::Action;
 use crate::support::replays::DLQ;
+use crate::support::worker::binary;
 use crate::support::world::{SECRET, World};
-use crate::support::{eventually, promtool};
+use crate::support::{eventually, log, promtool};
 
 /// The suffixes of counter and histogram series.
 const SUFFIXES: [&str; 4] = ["_total", "_bucket", "_sum", "_count"];
 
 /// Metrics that the in-process operator lacks: it uses the test's Kubernetes client and no leader election.
-const COUNTED_ELSEWHERE: [&str; 2] = ["rest_client_requests_total", "leader_election_master_status"];
+const ONLY_OF_THE_BINARY: [&str; 2] = ["rest_client_requests_total", "leader_election_master_status"];
+
+/// Metrics that the tests in `nats_pipeline` and `retrying` scrape.
+const SCRAPED_ELSEWHERE: [&str; 4] = [
+    "redrive_collector_collected_messages_total",
+    "redrive_collector_uncollected_messages",
+    "redrive_collector_waiting_advisories",
+    "redrive_retry_cause_since_timestamp_seconds",
+];
 
 impl World {
     fn scrape(&self) -> String {
@@ -49,14 +61,15 @@ fn scraped(text: &str) -> BTreeSet<String> {
     types.map(name).collect()
 }
 
-/// The metrics in the first columns of the page, except RabbitMQ's and those of recording rules.
+/// The metrics in the first columns of the page's tables, and those of the process, which a sentence lists.
 fn documented() -> BTreeSet<String> {
     let page =
         std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/metrics.md")).unwrap();
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `"));
     let names = rows.filter_map(|row| row.split_once('`')).map(|(name, _)| name.to_owned());
     let prefixes = ["redrive_", "controller_runtime_", "leader_election_", "rest_client_"];
-    names.filter(|name| prefixes.iter().any(|prefix| name.starts_with(prefix))).collect()
+    let of_process = page.split('`').filter(|name| name.starts_with("process_")).map(str::to_owned);
+    names.filter(|name| prefixes.iter().any(|prefix| name.starts_with(prefix))).chain(of_process).collect()
 }
 
 #[tokio::test]
@@ -135,17 +148,14 @@ async fn with_recovery(world: &World) -> String {
 /// Asserts that the scrape has all documented metrics and no others.
 fn shows_what_is_documented(text: &str) {
     let (found, documented) = (scraped(text), documented());
-    let ours: BTreeSet<String> = found.iter().filter(|name| !name.starts_with("process_")).cloned().collect();
     let missing: Vec<_> = documented
-        .iter()
-        .filter(|name| !ours.contains(*name) && !COUNTED_ELSEWHERE.contains(&name.as_str()))
-        // The tests of pipelines on NATS scrape these.
-        .filter(|name| !name.starts_with("redrive_collector_"))
-        // The test of recent errors scrapes this one.
-        .filter(|name| *name != "redrive_retry_cause_since_timestamp_seconds")
+        .difference(&found)
+        .filter(|name| {
+            !ONLY_OF_THE_BINARY.contains(&name.as_str()) && !SCRAPED_ELSEWHERE.contains(&name.as_str())
+        })
         .collect();
     assert!(missing.is_empty(), "documented and not there: {missing:?}\n{text}");
-    let unknown: Vec<_> = ours.difference(&documented).collect();
+    let unknown: Vec<_> = found.difference(&documented).collect();
     assert!(unknown.is_empty(), "there and not documented: {unknown:?}");
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         let name = line.split(['{', ' ']).next().unwrap();
@@ -155,6 +165,33 @@ fn shows_what_is_documented(text: &str) {
         // Metrics must not expose message ids or headers.
         assert!(!line.contains("message_id") && !line.contains("x-death"), "{line}");
     }
+}
+
+#[tokio::test]
+async fn binary_serves_the_metrics_of_its_election_and_of_its_kubernetes_client() {
+    let world = World::new("metrics-binary").await;
+    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let mut operator = Command::new(binary())
+        .args(["controller", "--watch-namespace", &world.namespace, "--metrics-address", &address])
+        .args(["--leader-elect", "--lease-name", &world.namespace])
+        .stdout(Stdio::null())
+        .stderr(log::of_processes())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let leads = format!("leader_election_master_status{{name=\"{}\"}} 1", world.namespace);
+    let text = eventually("the operator reports that it leads", async || {
+        let answer = client.get(format!("http://{address}/metrics")).send().await;
+        let text = answer.map_err(|error| error.to_string())?.text().await.unwrap();
+        if text.lines().any(|line| line == leads) { Ok(text) } else { Err("it is a standby".to_owned()) }
+    })
+    .await;
+    for name in ONLY_OF_THE_BINARY {
+        assert!(text.contains(&format!("\n{name}{{")), "{name} has no series:\n{text}");
+    }
+    operator.kill().await.unwrap();
+    world.leave().await;
 }
 
 #[tokio::test]

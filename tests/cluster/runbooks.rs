@@ -155,17 +155,18 @@ async fn follow_up(world: &World, command: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_command_works() {
-    let ours = std::env::var("REDRIVE_DEV_OURS").unwrap_or_default();
-    if !ours.contains(&variable("REDRIVE_BROKER_43_URI")) {
-        eprintln!("left out: rabbitmqctl takes a broker that is ours");
-        return;
-    }
     let mut commands = commands();
     for (part, ..) in RESULTS {
         assert!(commands.iter().any(|(command, _)| command.contains(part)), "no runbook has {part}");
     }
     // Most `rabbitmqctl` commands start an Erlang VM, and one affects the queues of other tests.
-    if !full("the runbooks' rabbitmqctl commands") {
+    if full("the runbooks' rabbitmqctl commands") {
+        let ours = std::env::var("REDRIVE_DEV_OURS").unwrap_or_default();
+        assert!(
+            ours.contains(&variable("REDRIVE_BROKER_43_URI")),
+            "rabbitmqctl needs the broker of hack/dev"
+        );
+    } else {
         commands.retain(|(command, _)| !command.starts_with("rabbitmqctl"));
     }
     let world = prepared().await;

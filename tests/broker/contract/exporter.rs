@@ -28,10 +28,6 @@ fn documented() -> Vec<(String, BTreeSet<String>)> {
 #[tokio::test]
 async fn exporter_serves_every_documented_series(#[case] version: Version) {
     let uri = std::env::var(format!("REDRIVE_BROKER_{}_URI", version.series())).unwrap();
-    if !std::env::var("REDRIVE_DEV_OURS").unwrap_or_default().contains(&uri) {
-        eprintln!("left out: of a broker that is not ours the exporter's port may be out of reach");
-        return;
-    }
     in_vhost(version, "exporter", async |v| {
         let (_, overview) = v.raw("GET", "/overview", None).await;
         let overview: Value = serde_json::from_str(&overview).unwrap();

@@ -10,8 +10,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::DirectReplayPart;
 use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
-use crate::resources::conditions::{ReplayCondition, ReplayReason, put};
-use crate::resources::{DlqReplay, ProgressState, ReplayProgress};
+use crate::resources::conditions::{ReplayCondition, put};
+use crate::resources::{DlqReplay, ReplayProgress};
 
 pub(super) struct MemoryStore {
     state: watch::Sender<DlqReplay>,
@@ -46,11 +46,6 @@ impl ReplayStore for MemoryStore {
     }
 
     fn save_progress<'a>(&'a self, progress: &'a ReplayProgress) -> BoxFuture<'a, Result<(), StoreError>> {
-        let phase = match progress.state {
-            None | Some(ProgressState::Running) => ReplayReason::Running,
-            Some(ProgressState::Paused) => ReplayReason::Paused,
-            Some(ProgressState::Canary) => ReplayReason::Canary,
-        };
         let mut message = progress.message.clone().unwrap_or_default();
         message.extend(progress.next_test.as_ref().map(|time| format!("; the next test is at {}", time.0)));
         self.state.send_modify(|replay| {
@@ -59,7 +54,7 @@ impl ReplayStore for MemoryStore {
                 &mut status.conditions,
                 ReplayCondition::Succeeded.as_str(),
                 "Unknown",
-                phase.as_str(),
+                progress.phase().as_str(),
                 message,
                 None,
             );

@@ -1,5 +1,6 @@
 //! The memory of scans, and when they are repeated.
 
+use redrive_replay::run::ReplayStage;
 use rstest::rstest;
 use serde_json::json;
 
@@ -139,18 +140,17 @@ fn depth_change_is_reported_and_repeats_only_an_empty_scan(
 }
 
 #[rstest]
-#[case(false, false, QueueChange::OpenReplay("fix".to_owned()))]
-#[case(false, true, QueueChange::EndedReplay)]
-#[case(true, false, QueueChange::EndedReplay)]
+#[case(false, ReplayStage::Moving, QueueChange::OpenReplay("fix".to_owned()))]
+#[case(false, ReplayStage::AwaitingResults, QueueChange::EndedReplay)]
+#[case(true, ReplayStage::Moving, QueueChange::EndedReplay)]
 fn replay_outdates_only_earlier_scans(
     #[case] has_ended: bool,
-    #[case] queue_released: bool,
+    #[case] stage: ReplayStage,
     #[case] change: QueueChange,
 ) -> serde_json::Result<()> {
     let [before, time, after] = [1, 2, 3].map(|second| Timestamp::constant(second, 0));
     let progress = ReplayProgress {
-        state: Some(crate::resources::ProgressState::Running),
-        queue_released,
+        stage_fields: stage.into(),
         last_checkpoint: Some(Time(time)),
         ..ReplayProgress::default()
     };

@@ -9,6 +9,7 @@ use std::collections::HashMap;
 
 use kube::ResourceExt;
 use parking_lot::Mutex;
+use redrive_replay::run::ReplayStage;
 
 use super::{finalizer, history};
 use crate::resources::conditions::ReplayReason;
@@ -154,7 +155,7 @@ fn is_unrecorded(replay: &DlqReplay) -> bool {
 /// could take the place of those that another replay moves.
 fn has_released_queue(replay: &DlqReplay) -> bool {
     let is_idle = |status: &DlqReplayStatus| {
-        status.killed_generation.is_some() || status.progress.as_ref().is_some_and(|last| last.queue_released)
+        status.killed_generation.is_some() || replay.stage().is_some_and(ReplayStage::has_released_queue)
     };
     replay.summary().is_none()
         && !matches!(replay.spec.to(), ReplayTo::Discard {})
@@ -167,9 +168,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::resources::ReplayProgress;
     use crate::resources::annotations::REPLAY_FINALIZER;
     use crate::resources::conditions::Time;
-    use crate::resources::{ProgressState, ReplayProgress};
 
     fn replay(name: &str, pipeline: &str, status: Value) -> DlqReplay {
         serde_json::from_value(json!({
@@ -263,7 +264,8 @@ mod tests {
         let claims = TurnClaims::default();
         let b = new("b");
         claims.claim(&new("a"), &[]);
-        let released = ReplayProgress { queue_released: true, ..ReplayProgress::default() };
+        let stage_fields = ReplayStage::Paused { has_released_queue: true }.into();
+        let released = ReplayProgress { stage_fields, ..ReplayProgress::default() };
         for (field, value) in [("progress", json!(released)), ("killedGeneration", json!(1))] {
             let mut status = admitted("Budget", 5);
             status[field] = value;
@@ -277,10 +279,9 @@ mod tests {
 
     #[test]
     fn replay_that_awaits_results_needs_neither_the_turn_nor_the_queue() {
-        let state = Some(ProgressState::Running);
+        let stage_fields = ReplayStage::AwaitingResults.into();
         let mut status = admitted("Budget", 5);
-        status["progress"] =
-            json!(ReplayProgress { state, queue_released: true, ..ReplayProgress::default() });
+        status["progress"] = json!(ReplayProgress { stage_fields, ..ReplayProgress::default() });
         let waiting = replay("a", "orders", status);
         assert_eq!(turn(&new("b"), None, &[&waiting]), Turn::Free);
         assert!(!waiting.needs_queue());

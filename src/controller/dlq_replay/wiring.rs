@@ -112,7 +112,7 @@ fn replay_of(job: Job) -> Option<ObjectRef<GuardedReplay>> {
     Some(ObjectRef::new(name).within(namespace))
 }
 
-/// A hash over all fields that a reconciliation depends on. Of the worker's status it includes the state, but not
+/// A hash over all fields that a reconciliation depends on. Of the worker's status it includes the stage, but not
 /// the counters.
 fn hash_trigger_fields(object: &GuardedReplay) -> Option<u64> {
     let meta = object.meta();
@@ -123,7 +123,7 @@ fn hash_trigger_fields(object: &GuardedReplay) -> Option<u64> {
     let status = object.0.as_ref().ok().and_then(|replay| replay.status.as_ref());
     let progress = status.and_then(|status| status.progress.as_ref());
     progress
-        .map(|progress| (progress.state, &progress.message, progress.next_test.as_ref().map(|time| time.0)))
+        .map(|progress| (progress.stage(), &progress.message, progress.next_test.as_ref().map(|time| time.0)))
         .hash(&mut hasher);
     progress.is_some_and(|progress| progress.outcome.is_some()).hash(&mut hasher);
     Some(hasher.finish())

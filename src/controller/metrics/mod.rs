@@ -12,6 +12,7 @@ use kube::ResourceExt;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, LabelSetEncoder};
 use prometheus_client::metrics::MetricType;
+use redrive_replay::run::ReplayStage;
 use redrive_topology::desired::QueuePurpose;
 
 use super::Context;
@@ -19,8 +20,8 @@ use super::queue_metrics::QueueNumbers;
 use super::retry_pipeline::DriftNumbers;
 use crate::ops::metrics::family;
 use crate::resources::{
-    Bucket, CauseCount, CollectorStatus, Condition, DeadLetterSurvey, DlqReplay, ProgressState,
-    RecoveryStatus, RetryPipeline, TargetKind, Time,
+    Bucket, CauseCount, CollectorStatus, Condition, DeadLetterSurvey, DlqReplay, RecoveryStatus,
+    RetryPipeline, TargetKind, Time,
 };
 
 /// Collects the metrics of all resources of one controller.
@@ -440,12 +441,15 @@ impl Families {
             let labels = labels.with([("outcome", outcome.to_owned())]);
             self.count("redrive_replay_messages", "Messages of a DlqReplay, by outcome", labels, count);
         }
-        if let Some(state) = progress.state.filter(|_| status.summary.is_none()) {
-            let state = match state {
-                ProgressState::Running => "closed",
-                ProgressState::Paused => "open",
-                ProgressState::Canary => "half-open",
-            };
+        let state = match progress.stage() {
+            ReplayStage::Connecting => None,
+            ReplayStage::Moving | ReplayStage::AwaitingConsumers | ReplayStage::AwaitingResults => {
+                Some("closed")
+            }
+            ReplayStage::Paused { .. } => Some("open"),
+            ReplayStage::Testing { .. } => Some("half-open"),
+        };
+        if let Some(state) = state.filter(|_| status.summary.is_none()) {
             let labels = labels.with([("state", state.to_owned())]);
             let help = "The replay guard: closed while messages move, half-open during test messages";
             self.add("redrive_replay_breaker_state", help, labels, 1.0);

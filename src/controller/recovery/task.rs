@@ -6,6 +6,7 @@ use std::time::Duration;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt};
+use redrive_replay::run::ReplayStage;
 use redrive_replay::settings::thresholds::TICK;
 use serde_json::json;
 use tokio::sync::Semaphore;
@@ -266,7 +267,7 @@ fn stored_replays(pipeline: &RetryPipeline, context: &Context) -> Vec<DlqReplay>
         false => Vec::new(),
     };
     let matters = |replay: &&DlqReplay| {
-        let has_released_queue = replay.progress().is_some_and(|progress| progress.queue_released);
+        let has_released_queue = replay.stage().is_some_and(ReplayStage::has_released_queue);
         is_own(replay, pipeline)
             || (!replay.is_automatic() && !has_released_queue && needs_queue(replay, &sharing))
     };

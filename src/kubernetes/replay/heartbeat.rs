@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 
-use crate::resources::{DlqReplay, ProgressState, ReplayProgress};
+use crate::resources::{DlqReplay, ReplayProgress};
 
 /// The longest time between two writes of a worker, unless its replay is suspended.
 pub(super) const INTERVAL: Duration = Duration::from_secs(20);
@@ -20,7 +20,7 @@ pub(super) fn is_on_hold(replay: &DlqReplay) -> bool {
 
 /// Whether a worker may write nothing. Its last report then stays true even if it has died.
 pub(super) fn may_rest(is_on_hold: bool, progress: Option<&ReplayProgress>) -> bool {
-    is_on_hold && progress.is_some_and(|progress| progress.state == Some(ProgressState::Paused))
+    is_on_hold && progress.is_some_and(|progress| progress.stage().is_paused())
 }
 
 /// For how long the worker has owed a report: since its last one, or since the last change that it must answer. Workers
@@ -69,7 +69,7 @@ mod tests {
         let state = spec.as_object_mut().unwrap().remove("state").unwrap_or(json!("Running"));
         let progress = ReplayProgress {
             heartbeat: heartbeat.map(|second| Time(at(second))),
-            state: serde_json::from_value(state).unwrap(),
+            stage_fields: serde_json::from_value(json!({"state": state})).unwrap(),
             ..Default::default()
         };
         let change = json!({"generation": 2, "time": Time(at(0)), "settings": "{}"});

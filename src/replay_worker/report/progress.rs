@@ -112,8 +112,7 @@ impl Progress {
         let can_wait = written.progress.as_ref().is_some_and(|last| {
             last.audit_records.as_ref().is_some_and(|records| records.0.len() > LARGE_RECORDS) && {
                 let current = self.to_status();
-                (current.state, &current.message, current.queue_released)
-                    == (last.state, &last.message, last.queue_released)
+                (current.stage(), &current.message) == (last.stage(), &last.message)
             }
         });
         if written.at.elapsed() < if can_wait { LARGE_WRITE_INTERVAL } else { WRITE_INTERVAL } {

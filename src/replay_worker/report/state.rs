@@ -6,13 +6,13 @@ use jiff::Timestamp;
 use redrive_replay::engine::outcome::{Checkpoint, Counts};
 use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::policy::PolicyFindings;
-use redrive_replay::run::{PartActivity, PartPhase, PartState};
+use redrive_replay::run::{PartActivity, PartState};
 use redrive_replay::settings::{RunFence, from_epoch_millis, millis, to_epoch_millis};
 
 use super::causes::{to_moved_causes, to_replayed_by_cause};
 use crate::resources::conditions::{cut, shortened};
 use crate::resources::{
-    self, CauseCount, CauseResult, ProgressOutcome, ProgressState, ReplayProgress, StayedMessages, Time,
+    self, CauseCount, CauseResult, ProgressOutcome, ReplayProgress, StageFields, StayedMessages, Time,
 };
 
 /// What the status needs of the plan.
@@ -62,21 +62,9 @@ pub(in crate::replay_worker) struct Conclusion {
 impl WorkerState {
     pub(super) fn from_status(saved: &ReplayProgress, plan: &StatusPlan) -> Self {
         let count = |value: Option<i64>| value.unwrap_or_default().max(0).unsigned_abs();
-        let phase = match saved.state {
-            _ if saved.awaits_results() => PartPhase::AwaitingResults,
-            None => PartPhase::Connecting,
-            Some(ProgressState::Running) => PartPhase::Running,
-            Some(ProgressState::Canary) => PartPhase::Testing,
-            Some(ProgressState::Paused) => PartPhase::Paused,
-        };
         let part = PartState {
             checkpoint: to_checkpoint(saved),
-            activity: PartActivity {
-                phase,
-                why: saved.message.clone(),
-                until: None,
-                has_released_queue: saved.queue_released,
-            },
+            activity: PartActivity { stage: saved.stage(), why: saved.message.clone(), until: None },
             findings: PolicyFindings {
                 next_test: saved
                     .next_test
@@ -140,29 +128,23 @@ impl WorkerState {
         if conclusion.has_no_routes {
             status.unmovable += std::mem::take(&mut status.unroutable);
         }
-        status.state = match part.activity.phase {
-            PartPhase::Connecting => None,
-            PartPhase::Running | PartPhase::AwaitingResults => Some(ProgressState::Running),
-            PartPhase::Testing => Some(ProgressState::Canary),
-            PartPhase::Paused => Some(ProgressState::Paused),
-        };
-        if self.outcome.is_none() {
-            add_activity(&mut status, part, plan.total);
+        match self.outcome {
+            Some(_) => status.stage_fields = StageFields::after_end(part.activity.stage),
+            None => add_activity(&mut status, part, plan.total),
         }
         status
     }
 }
 
 fn add_activity(status: &mut ReplayProgress, part: &PartState, total: i64) {
-    let PartActivity { phase, why, until, has_released_queue } = &part.activity;
+    let PartActivity { stage, why, until } = &part.activity;
     status.next_test = part.findings.next_test.map(to_time);
     // The time of the next test has a field of its own.
     let end = until
         .filter(|_| status.next_test.is_none())
         .map(|time| format!("; until {} at the latest", to_time(time).0));
     status.message = why.as_ref().map(|why| shortened(why.clone() + end.as_deref().unwrap_or_default()));
-    status.queue_released = *has_released_queue;
-    status.has_more_to_move = *has_released_queue && *phase == PartPhase::Running;
+    status.stage_fields = (*stage).into();
     if part.rate > 0.05 && why.is_none() {
         status.rate = Some(format!("{:.1}", part.rate));
         status.eta = time_left(total - status.replayed, part.rate);

@@ -1,7 +1,7 @@
 //! The settings of a run from a leased queue. Pure.
 
 use redrive_replay::policy::LeasedRun;
-use redrive_replay::run::{PartPhase, PartState};
+use redrive_replay::run::{PartState, ReplayStage};
 use redrive_replay::settings::RunGuard;
 
 use super::task::ReplayTask;
@@ -12,7 +12,8 @@ pub(super) fn to_leased_run(task: &ReplayTask, guard: &RunGuard, saved: &PartSta
     let test_messages = u64::from(guard.canary.messages);
     let moved = saved.checkpoint.as_ref().map_or(0, |last| last.counts.replayed + last.counts.quarantined);
     // The ids of an unfinished test are lost with its worker, so the next worker tests again.
-    let has_passed_test = saved.activity.phase == PartPhase::Running && moved > test_messages;
+    let was_moving = matches!(saved.activity.stage, ReplayStage::Moving | ReplayStage::AwaitingConsumers);
+    let has_passed_test = was_moving && moved > test_messages;
     let most = plan.shown.max_messages().min(plan.limit().unwrap_or(i64::MAX)).unsigned_abs();
     let failure_time = task.transfer().and_then(|transfer| transfer.failure_time());
     LeasedRun {

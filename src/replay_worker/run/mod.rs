@@ -25,7 +25,7 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::evidence::Evidence;
-use redrive_replay::run::{Part, PartEnd, PartPhase};
+use redrive_replay::run::{Part, PartEnd, ReplayStage};
 use redrive_replay::settings::from_epoch_millis;
 use tokio_util::sync::CancellationToken;
 
@@ -272,8 +272,8 @@ impl Worker {
     fn to_part(&self, evidence: Evidence) -> Part {
         let mut state = self.progress.part();
         // The status does not record whether whole groups have reached their end.
-        if state.activity.phase == PartPhase::AwaitingResults && self.task.plan.shown.moves_groups() {
-            state.activity.phase = PartPhase::Running;
+        if state.activity.stage == ReplayStage::AwaitingResults && self.task.plan.shown.moves_groups() {
+            state.activity.stage = ReplayStage::AwaitingConsumers;
         }
         let facts = self.task.to_part_facts(&self.supervision.controls.borrow().guard, &state);
         Part::new(facts, evidence, state)

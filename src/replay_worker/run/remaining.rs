@@ -84,7 +84,7 @@ impl RunWorkers<'_> {
                 part.checkpoint.as_ref().map_or(0, |last| last.counts.replayed + last.counts.quarantined);
             match ExactRun::of(worker) {
                 // An earlier worker has accounted for them, and another replay may have the queue by now.
-                _ if !is_early && part.activity.phase == run::PartPhase::AwaitingResults => {}
+                _ if !is_early && part.activity.stage == run::ReplayStage::AwaitingResults => {}
                 Some(run) if worker.task.is_leased() => {
                     parts[index] = run.account_by_last_pass(if is_early {
                         StayReason::NotReached

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive_replay::exits::UnverifiedExits;
-use redrive_replay::run::{PartActivity, PartPhase, PartState};
+use redrive_replay::run::{PartActivity, PartState, ReplayStage};
 
 use super::Worker;
 use crate::brokers::interface::ExitWatch;
@@ -21,7 +21,7 @@ impl Worker {
         let replayed = |part: &PartState| part.checkpoint.as_ref().map_or(0, |last| last.counts.replayed);
         let has_moved_more = self.progress.update(|state| {
             // The reason for which an earlier attempt has failed stays until this attempt has connected.
-            if part.activity.phase == PartPhase::Connecting {
+            if part.activity.stage == ReplayStage::Connecting {
                 part.activity = state.part.activity.clone();
             }
             log_change(&state.part.activity, &part.activity);
@@ -38,9 +38,8 @@ impl Worker {
         let is_suspended = self.supervision.controls.borrow().pause.is_some();
         self.progress.update(|state| {
             let PartState { activity, rate, .. } = &mut state.part;
-            if is_suspended || activity.phase != PartPhase::AwaitingResults {
-                activity.phase = PartPhase::Paused;
-                activity.has_released_queue = is_suspended;
+            if is_suspended || activity.stage != ReplayStage::AwaitingResults {
+                activity.stage = ReplayStage::Paused { has_released_queue: is_suspended };
             }
             if activity.why.replace(why.to_owned()) != activity.why {
                 tracing::warn!(why, "the replay waits");
@@ -55,7 +54,7 @@ impl Worker {
         tokio::time::sleep(SILENT_OPENING).await;
         let capabilities = self.capabilities();
         self.progress.update(|state| {
-            if capabilities.has_free_reads && state.part.activity.phase == PartPhase::Connecting {
+            if capabilities.has_free_reads && state.part.activity.stage == ReplayStage::Connecting {
                 let queue = capabilities.words.queue;
                 let why = format!(
                     "waiting for the {queue}, which another replay may hold, also shortly after a kill"
@@ -79,8 +78,8 @@ impl Worker {
 
 fn log_change(before: &PartActivity, after: &PartActivity) {
     match &after.why {
-        _ if (before.phase, &before.why) == (after.phase, &after.why) => {}
+        _ if (before.stage, &before.why) == (after.stage, &after.why) => {}
         Some(why) => tracing::info!(why, "the replay waits"),
-        None => tracing::info!(phase = ?after.phase, "the replay continues"),
+        None => tracing::info!(stage = ?after.stage, "the replay continues"),
     }
 }

@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::recovery::undated;
 use redrive_replay::results::progress::FailureTime;
+use redrive_replay::run::ReplayStage;
 use redrive_replay::settings::to_epoch_millis;
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::spec::Mode;
@@ -163,7 +164,7 @@ impl DlqReplay {
     pub(crate) fn needs_queue(&self) -> bool {
         let is_waiting =
             matches!(self.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
-                || (self.spec.suspend && self.progress().is_none_or(|progress| progress.queue_released));
+                || (self.spec.suspend && self.stage().is_none_or(ReplayStage::has_released_queue));
         self.summary().is_none() && !is_waiting && !self.awaits_results()
     }
 
@@ -177,7 +178,7 @@ impl DlqReplay {
             return false;
         }
         if self.spec.suspend {
-            let has_released_queue = self.progress().is_some_and(|progress| progress.queue_released);
+            let has_released_queue = self.stage().is_some_and(ReplayStage::has_released_queue);
             return has_released_queue && self.spec.operation() != ReplayOperation::Discard;
         }
         self.phase() == Some(ReplayReason::AwaitingApproval) && self.opposes_recovery()

@@ -2,17 +2,10 @@
 
 use redrive_topology::finding_code::FindingCode;
 
-use super::{
-    DlqReplay, ProgressState, ReplayPlan, ReplayProgress, ReplaySummary, StayReason, StayedMessages,
-};
+use super::{DlqReplay, ReplayPlan, ReplayProgress, ReplaySummary, StayReason, StayedMessages};
 use crate::resources::conditions::{ReplayReason, now};
 
 impl ReplayProgress {
-    /// Whether the replay has made its last move, and only waits for the consumers' results.
-    pub(crate) fn awaits_results(&self) -> bool {
-        self.queue_released && !self.has_more_to_move && self.state == Some(ProgressState::Running)
-    }
-
     /// The possible duplicates if the replay ends now. A killed worker's unsettled messages join
     /// `duplicates_possible` only if a later worker runs the engine.
     pub(crate) fn max_duplicates(&self) -> i64 {
@@ -45,11 +38,6 @@ impl ReplayPlan {
 }
 
 impl DlqReplay {
-    /// See [`ReplayProgress::awaits_results`].
-    pub(crate) fn awaits_results(&self) -> bool {
-        self.summary().is_none() && self.progress().is_some_and(ReplayProgress::awaits_results)
-    }
-
     /// Whether it is a dry run, or has neither started nor ended.
     pub(crate) fn is_under_review(&self) -> bool {
         self.spec.dry_run || self.admission().is_none() && self.summary().is_none()

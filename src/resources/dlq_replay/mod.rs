@@ -15,6 +15,7 @@ mod plan;
 mod policy_needs;
 mod release;
 mod run;
+mod stage;
 mod status;
 mod stayed;
 
@@ -32,6 +33,7 @@ pub use run::numbers::MAX_RATE;
 pub use run::{DEFAULT_DEADLINE, InvalidRun};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+pub use stage::StageFields;
 pub use status::*;
 pub use stayed::{StayReason, StayedMessages};
 

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, ReplayOperation, Time, is_false, schema};
 use super::cause_result::CauseResult;
+use super::stage::StageFields;
 use super::stayed::StayedMessages;
 
 /// The status of a replay, written by the operator and the replay worker.
@@ -372,21 +373,13 @@ pub struct Fence {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayProgress {
-    /// Running, Paused or Canary. After the end, the last of these.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub state: Option<ProgressState>,
+    /// The fields that [`Self::stage`] reads.
+    #[serde(flatten)]
+    pub stage_fields: StageFields,
     /// What it waits for, or why it is paused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub message: Option<String>,
-    /// Whether the replay has released its queue, so that other replays and inspections can read it: during a pause, or
-    /// with the state Running after its last move.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub queue_released: bool,
-    /// Set with the state Running and a released queue, if the replay only waits for its consumers before it moves
-    /// further messages.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub has_more_to_move: bool,
     /// When the next test messages move, if the replay guard has paused the replay. `redrive resume` sends
     /// them immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -527,17 +520,6 @@ fn audit_records(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 
 fn moved_positions(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({"type": "string", "format": "byte", "maxLength": 20_000})
-}
-
-/// What the replay worker currently does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-pub enum ProgressState {
-    /// Messages move.
-    Running,
-    /// Nothing moves for now.
-    Paused,
-    /// Test messages check whether the failures are over.
-    Canary,
 }
 
 /// How a worker's run ended.

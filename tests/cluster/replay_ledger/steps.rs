@@ -397,7 +397,7 @@ impl<'a> Scenario<'a> {
     async fn pause(&mut self, mut replay: OpenReplay) {
         let progress = |object: &DlqReplay| object.status.clone().and_then(|status| status.progress);
         let is_released = |object: &DlqReplay| {
-            progress(object).is_some_and(|one| one.queue_released && one.outcome.is_none())
+            progress(object).is_some_and(|one| one.stage().has_released_queue() && one.outcome.is_none())
         };
         // The status may still show the previous pause.
         self.world.until_replay(&replay.name, "has resumed", |object| !is_released(object)).await;

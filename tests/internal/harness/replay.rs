@@ -19,7 +19,7 @@ use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan, clock, work};
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
+use crate::resources::{DlqReplaySpec, ProgressOutcome, ReplayProgress, RunName};
 
 /// A spec that moves at full speed, needs no consumer and waits for no returns, unless `changes` say otherwise.
 pub(crate) fn to_spec(changes: &Value) -> DlqReplaySpec {
@@ -164,7 +164,7 @@ impl TestReplay {
 
     /// Waits for a pause, and returns its reason.
     pub(crate) async fn wait_for_pause(&self) -> String {
-        let progress = self.wait_for(|progress| progress.state == Some(ProgressState::Paused)).await;
+        let progress = self.wait_for(|progress| progress.stage().is_paused()).await;
         progress.message.unwrap()
     }
 

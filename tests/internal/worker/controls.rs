@@ -85,7 +85,7 @@ async fn suspended_replay_holds_neither_messages_nor_the_lock() {
     let suspend = async {
         replay.wait_for(|progress| progress.replayed >= 3).await;
         replay.steer(|controls| controls.pause = Some("suspended".to_owned()));
-        let paused = replay.wait_for(|progress| progress.queue_released).await;
+        let paused = replay.wait_for(|progress| progress.stage().has_released_queue()).await;
         sleep(Duration::from_secs(60)).await;
         let other = TestReplay::plan(&fixture, json!({})).await;
         assert_eq!(other.plan.shown.matching, 50 - paused.replayed);

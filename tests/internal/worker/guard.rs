@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use redrive_replay::run::ReplayStage;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -12,7 +13,6 @@ use super::with_dead_letters;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of};
 use crate::replay_worker::store::Directive;
-use crate::resources::ProgressState;
 use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(start_paused = true)]
@@ -176,7 +176,7 @@ async fn sample_that_fails_between_two_workers_is_no_success() {
     let replay = TestReplay::plan(&fixture, json!({"guard": null})).await;
     let stop = CancellationToken::new();
     let stop_while_it_waits = async {
-        replay.wait_for(|progress| progress.queue_released).await;
+        replay.wait_for(|progress| progress.stage().has_released_queue()).await;
         stop.cancel();
     };
     tokio::join!(replay.work_until(&stop), stop_while_it_waits);
@@ -194,8 +194,8 @@ async fn replay_releases_its_queue_while_it_waits_for_a_consumer_that_hangs() {
     let replay = TestReplay::plan(&fixture, json!({"pace": null, "guard": null})).await;
 
     let read_meanwhile = async {
-        let waiting = replay.wait_for(|progress| progress.queue_released).await;
-        assert_eq!(waiting.state, Some(ProgressState::Running));
+        let waiting = replay.wait_for(|progress| progress.stage().has_released_queue()).await;
+        assert_eq!(waiting.stage(), ReplayStage::AwaitingConsumers);
         assert!(waiting.message.unwrap().starts_with("waiting for the results of the moved messages"));
         sleep(Duration::from_mins(50)).await;
         assert_eq!(TestReplay::plan(&fixture, json!({})).await.plan.shown.matching, 250);

@@ -1,12 +1,12 @@
 //! A replay that only waits for results leaves its queue to others.
 
+use redrive_replay::run::ReplayStage;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::with_dead_letters;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{TestReplay, WORK_QUEUE};
-use crate::resources::ReplayProgress;
 use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(start_paused = true)]
@@ -17,14 +17,14 @@ async fn worker_that_restarts_in_the_final_wait_leaves_the_queue_to_the_next_rep
     let first = TestReplay::plan(&fixture, spec).await;
     let stop = CancellationToken::new();
     let interrupt = async {
-        first.wait_for(ReplayProgress::awaits_results).await;
+        first.wait_for(|progress| progress.stage() == ReplayStage::AwaitingResults).await;
         stop.cancel();
     };
     tokio::join!(Box::pin(first.work_until(&stop)), interrupt);
 
     let next = TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 1}})).await;
     let watch = async {
-        let changed = first.wait_for(|progress| !progress.awaits_results()).await;
+        let changed = first.wait_for(|progress| progress.stage() != ReplayStage::AwaitingResults).await;
         assert!(changed.outcome.is_some(), "{changed:?}");
     };
     let restart = async {

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::event::{CheckedTarget, RunObservation, TargetQuery};
-use super::state::PartPhase;
-use super::{Run, Stage};
+use super::stage::ReplayStage;
+use super::{Run, RunPhase};
 use crate::engine::CommandNumber;
 use crate::exits::RunDepth;
 use crate::policy::{MAX_SILENT_WAIT, Notice};
@@ -120,15 +120,15 @@ impl Run {
 
     /// A pause needs samples only while the consumers advance. A run that ends in it then knows their results.
     pub(super) fn request_samples(&mut self, now: Duration) {
-        let is_over = match &self.stage {
-            Stage::Moving | Stage::Settling(_) => false,
-            Stage::Concluding(conclusion) => !conclusion.is_waiting(),
-            Stage::Saving(..) | Stage::Disconnecting(_) | Stage::Ended => true,
+        let is_over = match &self.phase {
+            RunPhase::Moving | RunPhase::Settling(_) => false,
+            RunPhase::Concluding(conclusion) => !conclusion.is_waiting(),
+            RunPhase::Saving(..) | RunPhase::Disconnecting(_) | RunPhase::Ended => true,
         };
         let is_suspended = self.controls.pause.is_some() && self.engine.pass_state().is_idle;
         for (index, part) in self.parts.iter_mut().enumerate() {
             let is_paused = part.state.findings.next_test.is_some() || is_suspended;
-            let is_quiet = part.state.activity.phase != PartPhase::AwaitingResults
+            let is_quiet = part.state.activity.stage != ReplayStage::AwaitingResults
                 && now >= part.evidence.consumers().last_advance() + MAX_SILENT_WAIT;
             let is_idle = is_over || (is_paused && is_quiet);
             if !is_idle

@@ -6,8 +6,9 @@ use super::event::{
     CountUrgency, CountedReturns, RemainingMessages, ReturnQuery, RunCommand, RunObservation,
 };
 use super::final_wait::FinalWait;
-use super::state::{FinalCheck, PartActivity, PartEnd, PartPhase, PartResult};
-use super::{Run, Stage};
+use super::stage::ReplayStage;
+use super::state::{FinalCheck, PartActivity, PartEnd, PartResult};
+use super::{Run, RunPhase};
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
 
 /// The time between two attempts to count the returns.
@@ -48,24 +49,26 @@ impl Run {
     /// A worker that starts after the last move opens no pass, because another replay may have the queue by now.
     pub(super) fn resume_conclusion(&mut self) {
         let [part] = self.parts.as_slice() else { return };
-        let Some(counts) = part.counts().filter(|_| part.state.activity.phase == PartPhase::AwaitingResults)
+        let Some(counts) =
+            part.counts().filter(|_| part.state.activity.stage == ReplayStage::AwaitingResults)
         else {
             return;
         };
-        self.stage =
-            Stage::Concluding(Conclusion::new(match counts.unroutable + counts.unmovable + counts.skipped {
+        self.phase = RunPhase::Concluding(Conclusion::new(
+            match counts.unroutable + counts.unmovable + counts.skipped {
                 0 => ReplayOutcome::Completed,
                 _ => ReplayOutcome::CompletedWithFailures,
-            }));
+            },
+        ));
     }
 
     /// The run opens no pass, and only accounts for what earlier ones have moved.
     pub fn ended_with(self, outcome: ReplayOutcome) -> Self {
-        Self { stage: Stage::Concluding(Conclusion::new(outcome)), ..self }
+        Self { phase: RunPhase::Concluding(Conclusion::new(outcome)), ..self }
     }
 
     pub(super) fn on_disconnected(&mut self, now: Duration) {
-        let Stage::Disconnecting(end) = &self.stage else { return };
+        let RunPhase::Disconnecting(end) = &self.phase else { return };
         let mut end = end.clone();
         if self.is_joint() {
             self.divide_joint_run(self.controls.cancel, now);
@@ -80,9 +83,9 @@ impl Run {
             RunEnd::Finished(ReplayOutcome::ScanLimitReached)
                 if facts.planned.is_some() && !facts.exceeds_scan_limit =>
             {
-                self.stage = Stage::Concluding(Conclusion::new(ReplayOutcome::Completed))
+                self.phase = RunPhase::Concluding(Conclusion::new(ReplayOutcome::Completed))
             }
-            RunEnd::Finished(outcome) => self.stage = Stage::Concluding(Conclusion::new(outcome)),
+            RunEnd::Finished(outcome) => self.phase = RunPhase::Concluding(Conclusion::new(outcome)),
             RunEnd::Interrupted => self.end_run(None),
         }
     }
@@ -93,7 +96,7 @@ impl Run {
 
     pub(super) fn advance_conclusion(&mut self, now: Duration) {
         let parts = self.open_parts();
-        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         match conclusion.step {
             ConclusionStep::Starting if parts.iter().all(|index| !self.parts[*index].facts.is_observed) => {
                 self.end_with_counts(&[], Vec::new(), now)
@@ -116,7 +119,7 @@ impl Run {
         now: Duration,
     ) {
         let parts = self.open_parts();
-        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         let is_at_end = conclusion.outcome.is_at_end();
         if is_at_end && !is_complete && self.is_stopping {
             return self.end_run(None);
@@ -135,7 +138,9 @@ impl Run {
     fn wait_for_results(&mut self, now: Duration) {
         let (parts, context) = self.split(now);
         let deadlines = Vec::from_iter(parts.iter().map(|part| part.deadline(context)));
-        let Stage::Concluding(Conclusion { waits, step, is_cut_short, .. }) = &mut self.stage else { return };
+        let RunPhase::Concluding(Conclusion { waits, step, is_cut_short, .. }) = &mut self.phase else {
+            return;
+        };
         let ConclusionStep::Waiting { count_at, obstacle } = step else { return };
         let mut is_over = true;
         for wait in waits.iter_mut().filter(|wait| wait.counts_returns()) {
@@ -172,7 +177,7 @@ impl Run {
         problem: Option<String>,
         now: Duration,
     ) {
-        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         if let Some(wait) = conclusion.waits.iter_mut().find(|wait| wait.part == part) {
             wait.on_refreshed(&self.parts[part], depth, problem, now);
         }
@@ -180,7 +185,7 @@ impl Run {
 
     /// The read of a leased queue takes too long for a user who waits.
     fn count_returns(&mut self, urgency: CountUrgency, now: Duration) {
-        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         let to_query = |wait: &FinalWait| {
             let part = &self.parts[wait.part];
             let is_read =
@@ -197,15 +202,15 @@ impl Run {
     }
 
     pub(super) fn on_final_returns_counted(&mut self, counts: Vec<CountedReturns>, now: Duration) {
-        let Stage::Concluding(conclusion) = &mut self.stage else { return };
+        let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         let ConclusionStep::Counting(parts) = &mut conclusion.step else { return };
         let parts = std::mem::take(parts);
         self.end_with_counts(&parts, counts, now);
     }
 
     pub(super) fn on_final_count_postponed(&mut self, why: String, now: Duration) {
-        if let Stage::Concluding(Conclusion { step: step @ ConclusionStep::Counting(_), .. }) =
-            &mut self.stage
+        if let RunPhase::Concluding(Conclusion { step: step @ ConclusionStep::Counting(_), .. }) =
+            &mut self.phase
         {
             *step = ConclusionStep::Waiting { count_at: now + RETRY_DELAY, obstacle: Some(why) };
         }
@@ -213,7 +218,9 @@ impl Run {
 
     /// `counts` are the returns of the `counted` parts.
     fn end_with_counts(&mut self, counted: &[usize], counts: Vec<CountedReturns>, now: Duration) {
-        let Stage::Concluding(conclusion) = std::mem::replace(&mut self.stage, Stage::Ended) else { return };
+        let RunPhase::Concluding(conclusion) = std::mem::replace(&mut self.phase, RunPhase::Ended) else {
+            return;
+        };
         let mut counts = std::collections::BTreeMap::from_iter(counted.iter().copied().zip(counts));
         for wait in &conclusion.waits {
             let part = &mut self.parts[wait.part];
@@ -233,7 +240,7 @@ impl Run {
                 PartEnd::Ended(PartResult { outcome, check: None, is_cut_short: false })
             }));
         }
-        self.stage = Stage::Ended;
+        self.phase = RunPhase::Ended;
         self.output.commands.push(RunCommand::End);
     }
 }
@@ -243,12 +250,11 @@ impl super::Part {
         self.state.rate = 0.0;
         self.state.findings.next_test = None;
         let has_unmoved = self.facts.planned > Some(self.moved()) && self.facts.leased.is_none();
-        if has_unmoved && self.state.activity.phase != PartPhase::AwaitingResults {
+        if has_unmoved && self.state.activity.stage != ReplayStage::AwaitingResults {
             let words = self.facts.words();
             let why =
                 format!("counting the planned {} that are still in the {}", words.messages, words.queue);
-            self.state.activity =
-                PartActivity { phase: PartPhase::Running, why: Some(why), ..PartActivity::default() };
+            self.state.activity = PartActivity { stage: ReplayStage::Moving, why: Some(why), until: None };
         }
     }
 

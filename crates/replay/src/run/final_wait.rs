@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::event::{CountedReturns, Output, RemainingMessages, RunObservation};
 use super::part::Part;
-use super::state::{FinalCheck, PartActivity, PartPhase};
+use super::stage::ReplayStage;
+use super::state::{FinalCheck, PartActivity};
 use crate::count::Count;
 use crate::engine::outcome::Checkpoint;
 use crate::exits::describe_time;
@@ -210,16 +211,14 @@ impl Part {
         };
         self.state.activity = match &controls.pause {
             Some(why) => PartActivity {
-                phase: PartPhase::Paused,
+                stage: ReplayStage::Paused { has_released_queue: true },
                 why: Some(why.clone()),
                 until: None,
-                has_released_queue: true,
             },
             None => PartActivity {
-                phase: PartPhase::AwaitingResults,
+                stage: ReplayStage::AwaitingResults,
                 why: Some(format!("{moved}; {why}")),
                 until: Some(until),
-                has_released_queue: true,
             },
         };
     }

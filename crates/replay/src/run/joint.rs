@@ -7,7 +7,8 @@
 use std::time::Duration;
 
 use super::Run;
-use super::state::{PartActivity, PartEnd, PartPhase};
+use super::stage::ReplayStage;
+use super::state::{PartActivity, PartEnd};
 use crate::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use crate::engine::{MessageLabel, PassEnd};
 use crate::policy::{Allowance, MAX_SILENT_WAIT, Permit, TargetReport, Wait, takes_messages};
@@ -72,7 +73,7 @@ impl Run {
         let why =
             Some(format!("the other {others} are replayed first, each until its deadline at the latest"));
         part.state.activity =
-            PartActivity { phase: PartPhase::Paused, why, until: None, has_released_queue: false };
+            PartActivity { stage: ReplayStage::Paused { has_released_queue: false }, why, until: None };
     }
 
     pub(super) fn on_joint_pass_ended(&mut self, end: &PassEnd) {

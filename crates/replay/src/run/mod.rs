@@ -16,6 +16,7 @@ mod final_wait;
 mod joint;
 mod notices;
 mod part;
+mod stage;
 mod state;
 mod transfer;
 
@@ -30,7 +31,8 @@ pub use self::event::{
 };
 pub use self::part::Part;
 use self::part::RunContext;
-pub use self::state::{FinalCheck, PartActivity, PartEnd, PartPhase, PartResult, PartState};
+pub use self::stage::ReplayStage;
+pub use self::state::{FinalCheck, PartActivity, PartEnd, PartResult, PartState};
 use self::transfer::PendingRead;
 use crate::engine::outcome::{Counts, RunEnd};
 use crate::engine::{CommandNumber, Engine, EngineCommand, EngineOptions};
@@ -38,7 +40,7 @@ use crate::policy::Notice;
 use crate::settings::{Limits, ReplayControls, RunFence};
 
 #[derive(Debug)]
-enum Stage {
+enum RunPhase {
     /// Passes follow each other as the policies permit.
     Moving,
     /// The last pass settles.
@@ -54,7 +56,7 @@ enum Stage {
 pub struct Run {
     parts: Vec<Part>,
     engine: Engine,
-    stage: Stage,
+    phase: RunPhase,
     controls: ReplayControls,
     is_stopping: bool,
     began: Duration,
@@ -83,7 +85,7 @@ impl Run {
             parts,
             time_limit: limits.deadline,
             engine: Engine::new(options, limits, controls.pace.clone(), checkpoint, now),
-            stage: Stage::Moving,
+            phase: RunPhase::Moving,
             controls,
             is_stopping: false,
             began: now,

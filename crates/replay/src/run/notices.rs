@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Run, Stage};
+use super::{Run, RunPhase};
 use crate::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use crate::engine::{EngineEvent, MessageAction, MessageLabel, PassEnd, PassNotice};
 use crate::policy::Notice;
@@ -67,7 +67,7 @@ impl Run {
             }
             PassNotice::Ended(end) => self.on_pass_ended(&end, now),
             PassNotice::Saved(number) => {
-                if let Stage::Saving(end, last) = &self.stage
+                if let RunPhase::Saving(end, last) = &self.phase
                     && *last == number
                 {
                     self.disconnect(end.clone(), now);
@@ -109,14 +109,14 @@ impl Run {
             PassEnd::Unroutable => self.end_transfer(RunEnd::Finished(ReplayOutcome::Unroutable)),
             PassEnd::Complete { .. } | PassEnd::Interrupted => {}
         }
-        if matches!(self.stage, Stage::Moving) {
+        if matches!(self.phase, RunPhase::Moving) {
             self.engine.save_between_passes();
         }
     }
 
     /// A part alone has the engine's counts, until its last pass has ended.
     fn update_counts(&mut self) {
-        if matches!(self.stage, Stage::Concluding(_) | Stage::Ended) {
+        if matches!(self.phase, RunPhase::Concluding(_) | RunPhase::Ended) {
             return;
         }
         let ([part], Some(fence)) = (self.parts.as_mut_slice(), self.engine.fence()) else {

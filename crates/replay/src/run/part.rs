@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::event::ReturnQuery;
-use super::state::PartPhase;
 use super::state::{PartEnd, PartState};
 use crate::engine::outcome::{Checkpoint, Counts};
 use crate::engine::{DeliveredMessage, PassState};
@@ -184,7 +183,7 @@ impl Part {
 
     /// Whether a message that moves now is a test of a user's replay. Recovery has its own count.
     pub fn is_test(&self, message: Fingerprint) -> bool {
-        let is_test = self.state.activity.phase == PartPhase::Testing
+        let is_test = self.state.activity.stage.is_testing()
             || self.policies.iter().any(|policy| policy.is_test(message));
         is_test && !self.facts.is_automatic
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::stage::ReplayStage;
 use crate::count::Count;
 use crate::engine::outcome::{Checkpoint, ReplayOutcome};
 use crate::policy::PolicyFindings;
@@ -28,26 +29,11 @@ pub struct PartState {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartActivity {
-    pub phase: PartPhase,
+    pub stage: ReplayStage,
     /// What the part waits for, as a clause.
     pub why: Option<String>,
     /// When that wait ends at the latest. `None` if a user ends it.
     pub until: Option<Duration>,
-    /// Whether other replays may take the queue meanwhile.
-    pub has_released_queue: bool,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum PartPhase {
-    /// The worker has not opened the queue yet.
-    #[default]
-    Connecting,
-    /// Messages move, or the part waits for its consumers.
-    Running,
-    Testing,
-    Paused,
-    /// No further message moves.
-    AwaitingResults,
 }
 
 #[derive(Clone, Debug)]

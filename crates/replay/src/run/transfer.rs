@@ -1,10 +1,11 @@
-//! The stages in which messages move: follows the strictest permit, until the run ends.
+//! The phases in which messages move: follows the strictest permit, until the run ends.
 
 use std::time::Duration;
 
 use super::event::{CountedReturns, RunCommand, RunObservation};
-use super::state::{PartActivity, PartPhase};
-use super::{Run, Stage};
+use super::stage::ReplayStage;
+use super::state::PartActivity;
+use super::{Run, RunPhase};
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
 use crate::engine::{Haste, PassPermit, PassScope, ReturnCount};
 use crate::policy::{Allowance, Notice, Permit, QueueRead, SurveyResult, Wait};
@@ -29,14 +30,14 @@ impl Run {
         loop {
             self.request_end();
             let was_idle = self.engine.pass_state().is_idle;
-            match self.stage {
-                Stage::Moving => self.follow_policies(now),
-                Stage::Settling(_) => self.settle(now),
+            match self.phase {
+                RunPhase::Moving => self.follow_policies(now),
+                RunPhase::Settling(_) => self.settle(now),
                 _ => return,
             }
             self.apply_notices(now);
             let has_pass_ended = !was_idle && self.engine.pass_state().is_idle;
-            let must_settle = was_idle && matches!(self.stage, Stage::Settling(_));
+            let must_settle = was_idle && matches!(self.phase, RunPhase::Settling(_));
             if !has_pass_ended && !must_settle {
                 return;
             }
@@ -55,9 +56,9 @@ impl Run {
     /// The first outcome stays. Only a cancellation replaces a stop.
     pub(super) fn end_transfer(&mut self, end: RunEnd) {
         let replaces_stop =
-            matches!(self.stage, Stage::Settling(RunEnd::Interrupted)) && self.controls.cancel;
-        if matches!(self.stage, Stage::Moving) || replaces_stop {
-            self.stage = Stage::Settling(end);
+            matches!(self.phase, RunPhase::Settling(RunEnd::Interrupted)) && self.controls.cancel;
+        if matches!(self.phase, RunPhase::Moving) || replaces_stop {
+            self.phase = RunPhase::Settling(end);
         }
     }
 
@@ -212,7 +213,7 @@ impl Run {
     }
 
     fn settle(&mut self, now: Duration) {
-        let Stage::Settling(end) = &self.stage else { return };
+        let RunPhase::Settling(end) = &self.phase else { return };
         let end = end.clone();
         if !self.engine.pass_state().is_idle {
             let is_requested =
@@ -225,13 +226,13 @@ impl Run {
             );
         }
         match self.engine.finish() {
-            Some(number) => self.stage = Stage::Saving(end, number),
+            Some(number) => self.phase = RunPhase::Saving(end, number),
             None => self.disconnect(end, now),
         }
     }
 
     pub(super) fn disconnect(&mut self, end: RunEnd, now: Duration) {
-        self.stage = Stage::Disconnecting(end);
+        self.phase = RunPhase::Disconnecting(end);
         self.read = None;
         self.collect_engine_commands(now);
         self.output.commands.push(RunCommand::Disconnect);
@@ -268,27 +269,29 @@ impl Run {
             self.engine.obstacle(now).filter(|_| pause.is_none_or(|wait| wait.check_interval.is_some()));
         let fault = obstacle.or(self.engine.connection_problem().filter(|_| pause.is_none()));
         let messages = self.parts[0].facts.words().messages;
-        let phase = |is_test| match is_test {
-            _ if !self.engine.has_connected() => PartPhase::Connecting,
-            true => PartPhase::Testing,
-            false => PartPhase::Running,
-        };
-        let (phase, why) = match (fault, permit) {
-            (Some(why), _) => (PartPhase::Paused, Some(why.to_owned())),
-            (None, Permit::Wait(wait)) if wait.is_pause => (PartPhase::Paused, Some(wait.why.clone())),
-            (None, Permit::Wait(wait)) => (phase(wait.is_test), Some(wait.why.clone())),
-            (None, Permit::Read(QueueRead::Returns { is_test, .. })) => {
-                (phase(*is_test), Some(format!("the replay counts the {messages} that failed again")))
-            }
-            (None, Permit::Read(QueueRead::Survey)) => {
-                (phase(false), Some(format!("waiting for the result of the moved {messages}")))
-            }
-            (None, Permit::Move(allowance)) => (phase(allowance.is_test), self.describe_kept_originals(now)),
-            (None, Permit::End(_)) => (phase(false), None),
-        };
         // A run that only rests between two rounds keeps its turn.
         let may_last = wait.is_some_and(|wait| wait.is_pause || wait.check_interval.is_some());
         let has_released_queue = self.engine.has_released_queue() && self.read.is_none() && may_last;
-        PartActivity { phase, why, until: wait.and_then(|wait| wait.until), has_released_queue }
+        let paused = ReplayStage::Paused { has_released_queue };
+        let stage = |is_test| match is_test {
+            _ if !self.engine.has_connected() => ReplayStage::Connecting,
+            true => ReplayStage::Testing { has_released_queue },
+            false if has_released_queue => ReplayStage::AwaitingConsumers,
+            false => ReplayStage::Moving,
+        };
+        let (stage, why) = match (fault, permit) {
+            (Some(why), _) => (paused, Some(why.to_owned())),
+            (None, Permit::Wait(wait)) if wait.is_pause => (paused, Some(wait.why.clone())),
+            (None, Permit::Wait(wait)) => (stage(wait.is_test), Some(wait.why.clone())),
+            (None, Permit::Read(QueueRead::Returns { is_test, .. })) => {
+                (stage(*is_test), Some(format!("the replay counts the {messages} that failed again")))
+            }
+            (None, Permit::Read(QueueRead::Survey)) => {
+                (stage(false), Some(format!("waiting for the result of the moved {messages}")))
+            }
+            (None, Permit::Move(allowance)) => (stage(allowance.is_test), self.describe_kept_originals(now)),
+            (None, Permit::End(_)) => (stage(false), None),
+        };
+        PartActivity { stage, why, until: wait.and_then(|wait| wait.until) }
     }
 }

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::run::ReplayStage;
+
 use crate::cli::replay::text;
-use crate::resources::{self, DlqReplay, ProgressState, ReplayProgress};
+use crate::resources::{self, DlqReplay, ReplayProgress};
 
 /// The latest state of each part, by its index.
 pub(super) struct JointProgress(BTreeMap<usize, DlqReplay>);
@@ -21,7 +23,7 @@ impl JointProgress {
     pub(super) fn to_replay(&self) -> DlqReplay {
         let rank = |part: &&DlqReplay| match part.progress() {
             Some(ReplayProgress { outcome: Some(_), .. }) => 0,
-            Some(ReplayProgress { state: Some(ProgressState::Paused), .. }) => 2,
+            Some(progress) if progress.stage().is_paused() => 2,
             Some(_) => 1,
             None => 3,
         };
@@ -42,8 +44,11 @@ impl JointProgress {
             progress.returned = Some(all().filter_map(|one| one.returned).sum());
             progress.rate = (rate > 0.0).then(|| format!("{rate:.1}"));
             // The message of a finished part is not true of the sum.
-            if progress.state == Some(ProgressState::Running)
-                && progress.message.is_some()
+            let stage = progress.stage();
+            if matches!(
+                stage,
+                ReplayStage::Moving | ReplayStage::AwaitingConsumers | ReplayStage::AwaitingResults
+            ) && progress.message.is_some()
                 && progress.replayed < planned
             {
                 let message = "checking the work queues that have finished".to_owned();

@@ -3,6 +3,8 @@
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
+use redrive_replay::run::ReplayStage;
+
 use super::super::conditions::{ReplayConditionUpdate, ReplayPhase};
 use super::super::facts::ReplayFacts;
 use super::super::finalizer;
@@ -10,7 +12,7 @@ use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use crate::kubernetes::replay::WorkerState;
 use crate::kubernetes::replay::heartbeat::{MAX_SILENCE, silence};
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ProgressState, ReplayOperation};
+use crate::resources::{DlqReplay, ReplayOperation};
 
 /// The interval between checks of a worker that ends by itself.
 const ENDING_RECHECK: Duration = Duration::from_secs(1);
@@ -164,17 +166,19 @@ fn progress(facts: &ReplayFacts) -> ReplayConditionUpdate {
         progress.and_then(|progress| progress.next_test.as_ref()).filter(|_| !replay.spec.suspend);
     let next_test =
         next_test.map(|time| format!("; the next test is at {}, or when you resume the replay", time.0));
-    match progress.and_then(|progress| progress.state) {
-        None => ReplayConditionUpdate::starting(),
-        Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or(&running)),
-        Some(ProgressState::Canary) => moving(
+    match replay.stage().unwrap_or_default() {
+        ReplayStage::Connecting => ReplayConditionUpdate::starting(),
+        ReplayStage::Moving | ReplayStage::AwaitingConsumers | ReplayStage::AwaitingResults => {
+            moving(ReplayReason::Running, message.unwrap_or(&running))
+        }
+        ReplayStage::Testing { .. } => moving(
             ReplayReason::Canary,
             message.unwrap_or(&format!(
                 "a few test {messages} show whether {messages} still fail",
                 messages = words.messages
             )),
         ),
-        Some(ProgressState::Paused) => ReplayConditionUpdate::paused(
+        ReplayStage::Paused { .. } => ReplayConditionUpdate::paused(
             message.unwrap_or_default().to_owned() + &next_test.unwrap_or_default(),
         ),
     }

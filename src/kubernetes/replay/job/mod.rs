@@ -18,6 +18,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt};
+use redrive_replay::run::ReplayStage;
 use serde_json::json;
 
 pub(crate) use self::manifest::{JobTemplate, LABEL_NAME, LABEL_NAMESPACE, name};
@@ -27,7 +28,7 @@ use super::{WorkerInput, WorkerState, files};
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::kubernetes::refusal::describe;
-use crate::resources::{DlqReplay, ProgressState};
+use crate::resources::DlqReplay;
 
 /// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";
@@ -107,8 +108,7 @@ impl Jobs {
             return self.create_secret(&job, input).await;
         };
         let failed = job.status.as_ref().and_then(|status| status.failed).unwrap_or(0);
-        let is_paused = replay.status.as_ref().and_then(|status| status.progress.as_ref()?.state)
-            == Some(ProgressState::Paused);
+        let is_paused = replay.stage().is_some_and(ReplayStage::is_paused);
         // After a failure or a pause the password may have been replaced. The Secret can be left from an earlier Job.
         let owners = Vec::from_iter(job.controller_owner_ref(&()));
         if failed > 0 || is_paused || secret.owner_references() != owners {

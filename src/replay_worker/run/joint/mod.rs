@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::run::{Part, PartActivity, PartEnd, PartPhase};
+use redrive_replay::run::{Part, PartActivity, PartEnd, ReplayStage};
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -160,7 +160,7 @@ impl JointRun {
         }
         let Some((member, part)) = self.members.remove(&index) else { return };
         let before = part.moved();
-        let running = PartActivity { phase: PartPhase::Running, ..PartActivity::default() };
+        let running = PartActivity { stage: ReplayStage::Moving, ..PartActivity::default() };
         member.worker.progress.update(|state| state.part.activity = running);
         let (part, result) = Box::pin(member.worker.run_alone(part, self.to_trail(&member.subject))).await;
         member.save(result).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use redrive_replay::count::Count;
 use redrive_replay::engine::outcome::Counts;
-use redrive_replay::run::{PartActivity, PartPhase, ReturnQuery, Run, RunEvent, RunObservation};
+use redrive_replay::run::{PartActivity, ReturnQuery, Run, RunEvent, RunObservation};
 use redrive_replay::settings::RunFence;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -22,7 +22,7 @@ pub(crate) struct RunReport {
 
 impl RunReport {
     pub(crate) fn is_testing(&self) -> bool {
-        self.activity.phase == PartPhase::Testing
+        self.activity.stage.is_testing()
     }
 
     /// Why the run waits, unless it waits for test messages.

@@ -11,7 +11,7 @@ use super::replay::SimulatedReplay;
 use super::scenario::{Disturbance, Evidence, Failures, Mode, OtherMessages, Scenario, TargetLimit};
 use crate::internal_tests::harness::WORK_QUEUE;
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{CauseResult, ProgressState, ReplayProgress};
+use crate::resources::{CauseResult, ReplayProgress};
 
 const SAMPLE: i64 = 50;
 
@@ -97,14 +97,14 @@ fn table_is_true(run: &SimulatedReplay) -> bool {
 
 fn waits_are_explained(run: &SimulatedReplay) -> bool {
     run.history.iter().filter(|progress| progress.outcome.is_none()).all(|progress: &ReplayProgress| {
-        let Some(why) = &progress.message else { return progress.state != Some(ProgressState::Paused) };
+        let Some(why) = &progress.message else { return !progress.stage().is_paused() };
         // No consumer makes room while it restarts.
         let has_consumers =
             !matches!(run.scenario.disturbance, Disturbance::ConsumerRestart | Disturbance::Outage);
         let is_for_room = why.contains("wait for the consumers") || why.contains("nearly full");
         let is_ordinary = why.starts_with("waiting for the result") || (is_for_room && has_consumers);
         let has_end = why.contains(" at the latest") || progress.next_test.is_some();
-        has_end && !(is_ordinary && progress.state == Some(ProgressState::Paused))
+        has_end && !(is_ordinary && progress.stage().is_paused())
     })
 }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 use redrive_replay::engine::EngineEvent;
 use redrive_replay::engine::outcome::{Checkpoint, Counts, ReplayOutcome};
 use redrive_replay::policy::LeasedRun;
-use redrive_replay::run::PartPhase;
 use redrive_replay::settings::Limits;
 use rstest::rstest;
 
@@ -44,7 +43,7 @@ fn guarded(queue: LeasedQueue) -> LeasedReplay {
 
 fn run_until_paused(replay: &mut LeasedReplay) -> String {
     replay.run_until(|replay| {
-        replay.state().findings.next_test.is_some() && replay.state().activity.has_released_queue
+        replay.state().findings.next_test.is_some() && replay.state().activity.stage.has_released_queue()
     });
     assert!(replay.held.is_empty());
     pause_reason(&replay.run).expect("a pause")
@@ -128,7 +127,7 @@ fn test_messages_go_first_and_nothing_is_held_while_they_can_fail(#[values(0, 5)
     let mut replay = guarded(LeasedQueue { refusals, ..queue(100, 0) });
     replay.run_until(LeasedReplay::has_sent_test);
     let sent = replay.now;
-    assert_eq!(replay.state().activity.phase, PartPhase::Testing);
+    assert!(replay.state().activity.stage.is_testing());
     assert!(replay.held.is_empty());
     replay.run_until(|replay| replay.scans == 1);
     assert!((sent + MINUTE..sent + FAILURE_TIME).contains(&replay.now));

@@ -6,7 +6,7 @@ use redrive_replay::engine::EngineOptions;
 use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome};
 use redrive_replay::evidence::Evidence;
 use redrive_replay::policy::PartFacts;
-use redrive_replay::run::{Part, PartEnd, PartPhase, PartState, Run};
+use redrive_replay::run::{Part, PartEnd, PartState, Run};
 use redrive_replay::settings::{Limits, ReplayControls};
 
 pub(crate) struct RunSetup {
@@ -38,7 +38,7 @@ impl RunSetup {
 /// Why the run waits, unless it waits for test messages.
 pub(crate) fn pause_reason(run: &Run) -> Option<String> {
     let activity = &run.parts()[0].state().activity;
-    activity.why.clone().filter(|_| activity.phase != PartPhase::Testing)
+    activity.why.clone().filter(|_| !activity.stage.is_testing())
 }
 
 pub(crate) fn outcome(run: &Run) -> ReplayOutcome {

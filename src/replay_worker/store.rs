@@ -4,8 +4,8 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use redrive_replay::settings::ReplayControls;
 
-use crate::resources::ReplayProgress;
 use crate::resources::conditions::ReplayReason;
+use crate::resources::{ProgressOutcome, ReplayProgress};
 
 /// The state of one replay that outlasts its workers.
 pub(crate) trait ReplayStore: Send + Sync {
@@ -42,8 +42,7 @@ pub(crate) struct RequestedEnd {
 }
 
 impl RequestedEnd {
-    /// The end of a replay without a cluster, such as by Ctrl-C.
-    pub(crate) fn interruption() -> Self {
-        Self { reason: ReplayReason::Cancelled, why: "interrupted".to_owned() }
+    pub(crate) fn to_outcome(&self) -> ProgressOutcome {
+        ProgressOutcome::new(self.reason, &self.why)
     }
 }

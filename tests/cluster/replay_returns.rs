@@ -137,12 +137,12 @@ async fn waiting_for_returns(world: &World, wait: &str) {
 }
 
 #[tokio::test]
-async fn replay_cancelled_before_counting_returns_completes_with_failures() {
+async fn replay_cancelled_before_counting_returns_is_cancelled() {
     let world = World::with_dead_letters("ro-cancel", json!({}), 0).await;
     let _working = Wire::open(&world).await.succeed(SOURCE).await;
     waiting_for_returns(&world, "5m").await;
     world.edit_replay("r", json!({"cancel": true})).await;
-    world.until_phase("r", "CompletedWithFailures").await;
+    world.until_phase("r", "Cancelled").await;
     world.leave().await;
 }
 

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::DirectReplayPart;
 use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
-use crate::resources::conditions::{ReplayCondition, put};
+use crate::resources::conditions::{ReplayCondition, ReplayReason, put};
 use crate::resources::{DlqReplay, ReplayProgress};
 
 pub(super) struct MemoryStore {
@@ -65,7 +65,9 @@ impl ReplayStore for MemoryStore {
 
     fn directives(&self) -> BoxStream<'static, Directive> {
         let first = (!self.cancel.is_cancelled()).then(|| Directive::Go(self.controls.clone()));
-        let end = |()| Directive::End(RequestedEnd::interruption());
+        let end = |()| {
+            Directive::End(RequestedEnd { reason: ReplayReason::Cancelled, why: "interrupted".to_owned() })
+        };
         stream::iter(first).chain(stream::once(self.cancel.clone().cancelled_owned()).map(end)).boxed()
     }
 }

@@ -21,7 +21,9 @@ use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan};
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{AuditLevel, DlqReplay, InvalidRun, ReplayOperation, RetryMode, RetryPipeline};
+use crate::resources::{
+    AuditLevel, DlqReplay, InvalidRun, ProgressOutcome, ReplayOperation, RetryMode, RetryPipeline,
+};
 
 /// The maximum number of reads while the worker waits for the operator to check an edit of the pipeline.
 const READ_ATTEMPTS: usize = 5;
@@ -72,7 +74,12 @@ pub(crate) async fn work(
     input: WorkerInput,
     stop: CancellationToken,
 ) -> Result<WorkerEnd, KubernetesWorkerError> {
-    let Some(replay) = input.replay().await? else { return Ok(WorkerEnd::Finished) };
+    let Some(replay) = input.replay().await? else {
+        return Ok(WorkerEnd::Finished(ProgressOutcome::new(
+            ReplayReason::Cancelled,
+            "the replay was deleted",
+        )));
+    };
     let pipeline = input.pipeline(&replay).await?;
     let plan = input.plan(&replay, pipeline.as_deref());
     let store = Arc::new(KubernetesStore::new(input.client, replay, pipeline, input.stream.is_some()));

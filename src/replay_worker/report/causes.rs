@@ -107,6 +107,7 @@ mod tests {
             grade: EvidenceGrade::Proof,
             has_undelivered: false,
             waited: None,
+            is_cut_short: false,
         };
         let verdict = Verdict {
             check: &check,

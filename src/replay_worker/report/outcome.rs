@@ -10,7 +10,7 @@ use redrive_topology::finding_code::FindingCode;
 
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::store::RequestedEnd;
-use crate::resources::conditions::{ReplayReason, now, shortened};
+use crate::resources::conditions::ReplayReason;
 use crate::resources::{ProgressOutcome, ReplayOperation, ReplayProgress, StayReason};
 
 /// What is known about planned messages that a leased queue has not delivered.
@@ -23,22 +23,13 @@ const BLOCKED_IN_GROUP: &str =
 const MAY_BE_SPLIT: &str =
     "a group may be split: its rest is then still in the queue, ahead of any messages that fail again";
 
-pub(in crate::replay_worker) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
-    ProgressOutcome { result: reason, message: shortened(message), finished: now() }
-}
-
-/// Appends a clause to the message.
-pub(in crate::replay_worker) fn with(ended: ProgressOutcome, text: &str) -> ProgressOutcome {
-    ProgressOutcome { message: shortened(format!("{}; {text}", ended.message)), ..ended }
-}
-
 /// Repeats the warning about identical messages for an automatic replay, because no user reviews its plan.
 pub(in crate::replay_worker) fn with_unreviewed_warning(
     ended: ProgressOutcome,
     plan: &WorkerPlan,
 ) -> ProgressOutcome {
     let warning = plan.run.criteria.recovery.as_ref().and(plan.shown.finding(FindingCode::CollidingIds));
-    warning.into_iter().fold(ended, with)
+    warning.into_iter().fold(ended, ProgressOutcome::with)
 }
 
 /// The outcome without its counts.
@@ -52,37 +43,38 @@ pub(in crate::replay_worker) fn outcome_of(
     let moved = ReplayOperation::of(&plan.run).participle(words);
     match ended {
         ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.movable() > *limit) {
-            Some(limit) => outcome(
+            Some(limit) => ProgressOutcome::new(
                 ReplayReason::Completed,
                 &format!("selected {} were {moved} up to the limit of {limit}", words.messages),
             ),
-            None => {
-                outcome(ReplayReason::Completed, &format!("every selected {} was {moved}", words.message))
-            }
+            None => ProgressOutcome::new(
+                ReplayReason::Completed,
+                &format!("every selected {} was {moved}", words.message),
+            ),
         },
         ReplayOutcome::CompletedWithFailures => {
-            outcome(ReplayReason::CompletedWithFailures, &format!("the {noun} is incomplete"))
+            ProgressOutcome::new(ReplayReason::CompletedWithFailures, &format!("the {noun} is incomplete"))
         }
         ReplayOutcome::Cancelled => requested_end.map_or_else(
-            || outcome(ReplayReason::Cancelled, &format!("the {noun} was cancelled")),
-            |end| outcome(end.reason, &end.why),
+            || ProgressOutcome::new(ReplayReason::Cancelled, &format!("the {noun} was cancelled")),
+            |end| end.to_outcome(),
         ),
-        ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
+        ReplayOutcome::Stopped(why) => ProgressOutcome::new(ReplayReason::Stopped, &why),
         ReplayOutcome::Unroutable => refused_by_target(plan),
         ReplayOutcome::ScanLimitReached => scan_limit_reached(plan.run.limits.scan, plan.run.names, words),
         ReplayOutcome::DeadlineExceeded => deadline_exceeded(plan.run.names, words),
-        ReplayOutcome::Failed(why) => outcome(ReplayReason::Failed, &why),
+        ReplayOutcome::Failed(why) => ProgressOutcome::new(ReplayReason::Failed, &why),
     }
 }
 
 fn refused_by_target(plan: &WorkerPlan) -> ProgressOutcome {
     match plan.broker.capabilities().kind.sentences().rejected_by_target {
-        Some(why) => outcome(ReplayReason::Stopped, why),
-        None if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
+        Some(why) => ProgressOutcome::new(ReplayReason::Stopped, why),
+        None if matches!(plan.run.target, ReplayTarget::Queue(_)) => ProgressOutcome::new(
             ReplayReason::Unroutable,
             "a target queue or its binding was deleted: declare it again, then create a new replay",
         ),
-        None => outcome(
+        None => ProgressOutcome::new(
             ReplayReason::Unroutable,
             "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
         ),
@@ -92,13 +84,13 @@ fn refused_by_target(plan: &WorkerPlan) -> ProgressOutcome {
 fn scan_limit_reached(limit: u64, names: SettingNames, words: BrokerWords) -> ProgressOutcome {
     let setting = names.name(NamedSetting::SCAN_LIMIT);
     let text = format!("{limit} {} were read: raise {setting} in a new replay to read more", words.messages);
-    outcome(ReplayReason::ScanLimitReached, &text)
+    ProgressOutcome::new(ReplayReason::ScanLimitReached, &text)
 }
 
 fn deadline_exceeded(names: SettingNames, words: BrokerWords) -> ProgressOutcome {
     let setting = names.full_name(NamedSetting::DEADLINE);
     let text = format!("{setting} has passed: create a new replay for the remaining {}", words.messages);
-    outcome(ReplayReason::DeadlineExceeded, &text)
+    ProgressOutcome::new(ReplayReason::DeadlineExceeded, &text)
 }
 
 /// Adds the counts to the outcome of a run that has begun, and has ended early.
@@ -116,9 +108,9 @@ pub(in crate::replay_worker) fn with_counts(
     if progress.fence.is_none() {
         return ended;
     }
-    let ended = with(ended, &(counts(plan, progress) + &returned));
+    let ended = ended.with(&(counts(plan, progress) + &returned));
     let has_moved = progress.moved() + progress.under_way > 0;
-    if plan.shown.moves_groups() && has_moved { with(ended, MAY_BE_SPLIT) } else { ended }
+    if plan.shown.moves_groups() && has_moved { ended.with(MAY_BE_SPLIT) } else { ended }
 }
 
 /// The outcome of a run that has reached its fence or its limit.
@@ -151,9 +143,9 @@ pub(in crate::replay_worker) fn at_end(
     let has_failures = has_failures || is_partly_movable && progress.moved() < plan.shown.matching;
     let reached =
         match has_failures || shortfall > 0 || progress.uncounted.and(progress.disappeared).is_some() {
-            true => outcome(ReplayReason::CompletedWithFailures, &counts(plan, progress)),
+            true => ProgressOutcome::new(ReplayReason::CompletedWithFailures, &counts(plan, progress)),
             false if is_plain => outcome_of(ReplayOutcome::Completed, None, plan),
-            false => outcome(ReplayReason::Completed, &counts(plan, progress)),
+            false => ProgressOutcome::new(ReplayReason::Completed, &counts(plan, progress)),
         };
     with_staying(reached, plan)
 }
@@ -168,23 +160,24 @@ fn at_end_of_groups(ended: &ReplayOutcome, plan: &WorkerPlan, progress: &ReplayP
     let refused = progress.failed + progress.skipped;
     let missing = plan.total() - possibly_moved - refused;
     let counts = counts(plan, progress);
-    let failed = outcome(ReplayReason::CompletedWithFailures, &counts);
+    let failed = ProgressOutcome::new(ReplayReason::CompletedWithFailures, &counts);
     if missing > 0 {
-        with(failed, &format!("at least {missing} {NOT_FOUND}"))
+        failed.with(&format!("at least {missing} {NOT_FOUND}"))
     } else if *ended != ReplayOutcome::Completed {
-        with(failed, "more messages of the selected groups may be in the queue")
+        failed.with("more messages of the selected groups may be in the queue")
     } else if let Some(limit) = plan.limit().filter(|limit| possibly_moved >= *limit) {
-        with(
-            outcome(ReplayReason::Completed, &counts),
-            &format!("the groups have moved up to the limit of {limit}; {MAY_BE_SPLIT}"),
-        )
+        ProgressOutcome::new(ReplayReason::Completed, &counts)
+            .with(&format!("the groups have moved up to the limit of {limit}; {MAY_BE_SPLIT}"))
     } else {
-        outcome(ReplayReason::Completed, &counts)
+        ProgressOutcome::new(ReplayReason::Completed, &counts)
     }
 }
 
 fn with_staying(reached: ProgressOutcome, plan: &WorkerPlan) -> ProgressOutcome {
-    STAYING_FINDINGS.into_iter().filter_map(|check| plan.shown.finding(check)).fold(reached, with)
+    STAYING_FINDINGS
+        .into_iter()
+        .filter_map(|check| plan.shown.finding(check))
+        .fold(reached, ProgressOutcome::with)
 }
 
 /// The results of the planned messages, with one clause for each result.

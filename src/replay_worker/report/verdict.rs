@@ -8,8 +8,6 @@ use redrive_replay::results::returns::ReturnCauses;
 use redrive_replay::run::FinalCheck;
 use redrive_replay::words::BrokerWords;
 
-use super::outcome::{outcome, with};
-use crate::replay_worker::store::RequestedEnd;
 use crate::resources::conditions::{ReplayReason, now};
 use crate::resources::{self, ProgressOutcome};
 
@@ -54,14 +52,14 @@ impl Verdict<'_> {
         let waited = span(waited.unwrap_or_default());
         let ended = match (returned.at_least(), self.gap()) {
             (1.., _) => self.add_returned(reached, is_uncertain),
-            (0, Some(why)) => with(reached, &format!("whether some failed again is unknown: {why}")),
+            (0, Some(why)) => reached.with(&format!("whether some failed again is unknown: {why}")),
             (0, None) if is_uncertain || *grade < EvidenceGrade::Proof => {
-                with(reached, &format!("no failure was seen within {waited}"))
+                reached.with(&format!("no failure was seen within {waited}"))
             }
-            (0, None) => with(reached, &format!("none failed again within {waited}")),
+            (0, None) => reached.with(&format!("none failed again within {waited}")),
         };
         let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown()];
-        let ended = clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause));
+        let ended = clauses.iter().flatten().fold(ended, |ended, clause| ended.with(clause));
         with_exits(ProgressOutcome { finished: now(), ..ended }, self.exits)
     }
 
@@ -94,32 +92,35 @@ impl Verdict<'_> {
         let text =
             format!("{bound}{count} of {} moved {} failed again", count.max(*moved), self.words.messages);
         if reached.result != ReplayReason::Completed {
-            return with(reached, &text);
+            return reached.with(&text);
         }
         let next = match self.is_automatic {
             true => "recovery replays those that have a delay left",
             false => "repair their consumer, then move them with a new replay",
         };
-        outcome(ReplayReason::MessagesReturned, &format!("{text}: {next}"))
+        ProgressOutcome::new(ReplayReason::MessagesReturned, &format!("{text}: {next}"))
     }
 }
 
-/// A cancelled resource keeps the result of released versions, which scripts and alerts rely on.
+/// The outcome of a replay that was ended on request during its final wait. A cancellation is no failure, but hides none
+/// either.
 pub(in crate::replay_worker) fn ended_before_count(
     reached: ProgressOutcome,
-    end: &RequestedEnd,
+    requested: ReplayReason,
     causes: Option<String>,
 ) -> ProgressOutcome {
-    let is_only_interrupted =
-        reached.result == ReplayReason::Completed && *end == RequestedEnd::interruption();
     let text = match causes {
         Some(causes) => format!("{causes}; the replay was ended before the other results were known"),
         None => {
             "whether some failed again is unknown: the replay was ended before they were counted".to_owned()
         }
     };
-    let ended = with(ProgressOutcome { result: ReplayReason::CompletedWithFailures, ..reached }, &text);
-    if is_only_interrupted { ProgressOutcome { result: end.reason, ..ended } } else { ended }
+    match (reached.result, requested) {
+        (ReplayReason::Completed, ReplayReason::Cancelled) => {
+            ProgressOutcome { result: requested, ..reached }.with(&text)
+        }
+        _ => reached.with_failure(&text),
+    }
 }
 
 /// Names the exits that moved messages may have taken unnoticed. An exit that has begun to drop them is a failure.
@@ -128,9 +129,8 @@ pub(in crate::replay_worker) fn with_exits(
     exits: &UnverifiedExits,
 ) -> ProgressOutcome {
     let Some(described) = exits.describe() else { return ended };
-    let has_failed = exits.dropped.is_some() && ended.result == ReplayReason::Completed;
-    let result = if has_failed { ReplayReason::CompletedWithFailures } else { ended.result };
-    with(ProgressOutcome { result, ..ended }, &format!("not verified: {described}"))
+    let clause = format!("not verified: {described}");
+    if exits.dropped.is_some() { ended.with_failure(&clause) } else { ended.with(&clause) }
 }
 
 fn span(time: Duration) -> resources::Duration {
@@ -145,12 +145,20 @@ mod tests {
     use super::*;
     use crate::brokers::interface::Capabilities;
 
-    #[test]
-    fn interruption_of_the_final_wait_reports_only_failures_that_happened() {
-        let result =
-            |reached| ended_before_count(outcome(reached, ""), &RequestedEnd::interruption(), None).result;
-        assert_eq!(result(ReplayReason::Completed), ReplayReason::Cancelled);
-        assert_eq!(result(ReplayReason::CompletedWithFailures), ReplayReason::CompletedWithFailures);
+    #[rstest]
+    #[case::cancelled(ReplayReason::Completed, ReplayReason::Cancelled, ReplayReason::Cancelled)]
+    #[case::after_failures(
+        ReplayReason::CompletedWithFailures,
+        ReplayReason::Cancelled,
+        ReplayReason::CompletedWithFailures
+    )]
+    #[case::stopped(ReplayReason::Completed, ReplayReason::Stopped, ReplayReason::CompletedWithFailures)]
+    fn end_during_the_final_wait_is_no_success_and_hides_no_failure(
+        #[case] reached: ReplayReason,
+        #[case] requested: ReplayReason,
+        #[case] result: ReplayReason,
+    ) {
+        assert_eq!(ended_before_count(ProgressOutcome::new(reached, ""), requested, None).result, result);
     }
 
     fn dropped() -> UnverifiedExits {
@@ -203,6 +211,7 @@ mod tests {
             grade: EvidenceGrade::Proof,
             has_undelivered: false,
             waited: Some(waited),
+            is_cut_short: false,
         };
         let verdict = Verdict {
             check: &check,
@@ -212,7 +221,7 @@ mod tests {
             is_automatic: false,
             words: Capabilities::RABBITMQ.words,
         };
-        let mut reached = outcome(ReplayReason::Completed, "moved");
+        let mut reached = ProgressOutcome::new(ReplayReason::Completed, "moved");
         let end_of_wait = reached.finished.0;
         reached.finished.0 -= waited;
         let ended = verdict.add_to(reached);

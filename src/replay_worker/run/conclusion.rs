@@ -2,27 +2,27 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::run::{Part, PartEnd, PartResult, PartState};
+use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
+use redrive_replay::run::{Part, PartState};
 
-use super::{WorkResult, Worker};
+use super::{Worker, WorkerEnd};
 use crate::replay_worker::report::causes::to_cause_results;
-use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts, with_unreviewed_warning};
+use crate::replay_worker::report::outcome::{at_end, outcome_of, with_counts, with_unreviewed_warning};
 use crate::replay_worker::report::verdict::{Verdict, ended_before_count, with_exits};
 use crate::resources::ProgressOutcome;
-use crate::resources::conditions::ReplayReason;
 
 const MAX_LISTED_RECORDS: usize = 20;
 
 const UNDELIVERED: &str = "more messages have left the target than the broker has counted deliveries, so moved ones may have been purged or dropped, or have expired";
 
 impl Worker {
-    pub(super) fn conclude(&self, part: &Part) -> WorkResult {
-        let Some(PartEnd::Ended(result)) = part.end() else { return WorkResult::Interrupted };
+    pub(super) fn conclude(&self, part: &Part) -> WorkerEnd {
+        let Some(RunEnd::Finished(reached)) = part.end() else { return WorkerEnd::Interrupted };
         let plan = &self.task.plan;
         let state = part.state();
-        let has_moved = part.moved() > 0 || result.check.is_some();
+        let check = part.final_check();
+        let has_moved = part.moved() > 0 || check.is_some();
         let mut exits = if has_moved { self.record_exits() } else { Default::default() };
-        let check = result.check.as_ref();
         if check.is_some_and(|check| check.has_undelivered) {
             exits.add(UNDELIVERED.to_owned());
         }
@@ -34,8 +34,8 @@ impl Worker {
             is_automatic: part.facts().is_automatic,
             words: self.capabilities().words,
         });
-        let mut outcome = self.to_outcome(result, state, verdict.as_ref());
-        if verdict.is_none() || result.is_cut_short || !result.outcome.is_at_end() {
+        let mut outcome = self.to_outcome(reached, state, verdict.as_ref());
+        if check.is_none_or(|check| check.is_cut_short) || !reached.is_at_end() {
             outcome = with_exits(outcome, &exits);
         }
         if let Some(verdict) = &verdict {
@@ -45,12 +45,12 @@ impl Worker {
             });
         }
         let outcome = self.with_leftovers(with_unverified_moves(outcome, state, verdict.as_ref()));
-        WorkResult::Ended(with_unreviewed_warning(self.with_overwritten(outcome), plan))
+        WorkerEnd::Finished(with_unreviewed_warning(self.with_overwritten(outcome), plan))
     }
 
     fn to_outcome(
         &self,
-        result: &PartResult,
+        reached: &ReplayOutcome,
         state: &PartState,
         verdict: Option<&Verdict<'_>>,
     ) -> ProgressOutcome {
@@ -58,19 +58,25 @@ impl Worker {
         let requested = self.supervision.requested_end();
         let causes = self.task.returns.causes().describe();
         let mut progress = self.progress.to_status();
-        if !result.outcome.is_at_end() {
-            let ended = with_counts(outcome_of(result.outcome.clone(), requested, plan), plan, &progress);
-            return self.with_unfinished(causes.as_deref().into_iter().fold(ended, with), state, verdict);
+        if !reached.is_at_end() {
+            let ended = with_counts(outcome_of(reached.clone(), requested, plan), plan, &progress);
+            return self.with_unfinished(
+                causes.as_deref().into_iter().fold(ended, ProgressOutcome::with),
+                state,
+                verdict,
+            );
         }
-        let reached = at_end(result.outcome.clone(), plan, &mut progress);
+        let reached = at_end(reached.clone(), plan, &mut progress);
         self.progress.conclude(|conclusion| conclusion.disappeared = Some(progress.disappeared));
-        match (verdict, requested.filter(|_| result.is_cut_short)) {
+        match (verdict, requested) {
             (None, _) => reached,
-            (Some(_), Some(end)) => ended_before_count(reached, &end, causes),
-            (Some(verdict), None) if verdict.check.waited.is_none() => {
+            (Some(verdict), Some(end)) if verdict.check.is_cut_short => {
+                ended_before_count(reached, end.reason, causes)
+            }
+            (Some(verdict), _) if verdict.check.waited.is_none() => {
                 verdict.add_to(self.with_unfinished(reached, state, Some(verdict)))
             }
-            (Some(verdict), None) => {
+            (Some(verdict), _) => {
                 let unknown = if verdict.is_automatic { 0 } else { verdict.check.unknown() };
                 self.progress.conclude(|conclusion| conclusion.unfinished = Some(unknown));
                 verdict.add_to(reached)
@@ -91,7 +97,7 @@ impl Worker {
         self.progress.conclude(|conclusion| conclusion.unfinished = Some(count));
         match count {
             0 => ended,
-            count => with(ended, &format!("{count} may still be in the target or its retry {queues}")),
+            count => ended.with(&format!("{count} may still be in the target or its retry {queues}")),
         }
     }
 
@@ -114,10 +120,11 @@ impl Worker {
             "{count} became outdated just before they moved, and can have overwritten newer data: check the keys of the work topic's records {listed}{others}"
         );
         // Recovery reports them in an event, and has nothing to repeat.
-        let has_failed =
-            ended.result == ReplayReason::Completed && self.task.plan.run.criteria.recovery.is_none();
-        let result = if has_failed { ReplayReason::CompletedWithFailures } else { ended.result };
-        with(ProgressOutcome { result, ..ended }, &text)
+        if self.task.plan.run.criteria.recovery.is_some() {
+            ended.with(&text)
+        } else {
+            ended.with_failure(&text)
+        }
     }
 
     /// Adds the originals that the counts of returns have found, as possible duplicates.
@@ -132,7 +139,7 @@ impl Worker {
         let text = format!(
             "an outage has brought back up to {count} originals of moved messages: discard those that consumers have handled"
         );
-        with(ended, &text)
+        ended.with(&text)
     }
 }
 
@@ -151,5 +158,5 @@ fn with_unverified_moves(
             format!("not verified: {count} moved although the broker did not show the consumers' progress")
         }),
     ];
-    clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause))
+    clauses.iter().flatten().fold(ended, |ended, clause| ended.with(clause))
 }

@@ -23,9 +23,9 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::evidence::Evidence;
-use redrive_replay::run::{Part, PartEnd, ReplayStage};
+use redrive_replay::run::{Part, ReplayStage};
 use redrive_replay::settings::from_epoch_millis;
 use tokio_util::sync::CancellationToken;
 
@@ -37,7 +37,6 @@ use self::task::ReplayTask;
 use super::audit::AuditTrail;
 use super::clock;
 use super::plan::WorkerPlan;
-use super::report::outcome::outcome;
 use super::report::progress::Progress;
 use super::report::state::StatusPlan;
 use super::store::{Directive, ReplayStore, RequestedEnd, StoreError};
@@ -58,10 +57,10 @@ const RECONNECT_DELAY: Duration = Duration::from_secs(10);
 const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How a worker ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WorkerEnd {
-    /// The run is over, and its outcome is in the store.
-    Finished,
+    /// The replay is over, and never starts again.
+    Finished(ProgressOutcome),
     /// The worker was stopped. Another one continues the run.
     Interrupted,
     /// The broker can't be reached, or refuses the run. The next worker should get the current credentials.
@@ -77,7 +76,8 @@ pub(crate) enum WorkerError {
     Store(#[from] StoreError),
 }
 
-/// Runs a replay until it is over or `stop` is cancelled; nothing stays unacknowledged then.
+/// Runs a replay until it is over or `stop` is cancelled. Nothing stays unacknowledged then, and the store has the
+/// progress or the outcome.
 ///
 /// # Errors
 /// Errors that another attempt may resolve. A permanent failure is an outcome.
@@ -89,8 +89,8 @@ pub(crate) async fn work(
     stop: &CancellationToken,
 ) -> Result<WorkerEnd, WorkerError> {
     let words = plan.broker.capabilities().words;
-    if store.saved_progress().outcome.is_some() {
-        return Ok(WorkerEnd::Finished);
+    if let Some(outcome) = store.saved_progress().outcome {
+        return Ok(WorkerEnd::Finished(outcome));
     }
     if !plan.is_intact() {
         let why = format!(
@@ -119,14 +119,8 @@ pub(crate) async fn end_without_run(
     end: &RequestedEnd,
     stop: &CancellationToken,
 ) -> Result<WorkerEnd, WorkerError> {
-    let outcome = store.saved_progress().outcome.unwrap_or_else(|| outcome(end.reason, &end.why));
+    let outcome = store.saved_progress().outcome.unwrap_or_else(|| end.to_outcome());
     finish(&Progress::new(store, StatusPlan::default(), None), outcome, stop).await
-}
-
-enum WorkResult {
-    Ended(ProgressOutcome),
-    Interrupted,
-    Disconnected,
 }
 
 struct Worker {
@@ -169,21 +163,18 @@ impl Worker {
         }
     }
 
-    async fn save_result(&self, result: Result<WorkResult, ScanError>) -> Result<WorkerEnd, WorkerError> {
-        let end = match result {
-            Ok(WorkResult::Ended(outcome)) => return finish(&self.progress, outcome, &self.stop).await,
-            Ok(WorkResult::Interrupted) => Ok(WorkerEnd::Interrupted),
-            Ok(WorkResult::Disconnected) => Ok(WorkerEnd::Disconnected),
-            Err(error) => Err(error.into()),
-        };
+    async fn save_result(&self, result: Result<WorkerEnd, ScanError>) -> Result<WorkerEnd, WorkerError> {
+        if let Ok(WorkerEnd::Finished(outcome)) = result {
+            return finish(&self.progress, outcome, &self.stop).await;
+        }
         // The run has settled: these counts are exact, and the next worker continues from them.
         self.progress.write_now().await?;
-        end
+        Ok(result?)
     }
 
     /// Runs the replay. An outage, a limit, a new password or another reader causes a wait, and not a failure, until
     /// the deadline.
-    async fn run_or_wait(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
+    async fn run_or_wait(&mut self, trail: AuditTrail) -> Result<WorkerEnd, ScanError> {
         let error = match self.run(trail).await {
             Ok(result) => return Ok(result),
             Err(error) => error,
@@ -194,17 +185,17 @@ impl Worker {
             error if !error.can_pass() => return Err(error),
             _ => RECONNECT_DELAY,
         };
-        Ok(self.wait_or_end(delay).await.unwrap_or(WorkResult::Disconnected))
+        Ok(self.wait_or_end(delay).await.unwrap_or(WorkerEnd::Disconnected))
     }
 
-    async fn run(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
+    async fn run(&mut self, trail: AuditTrail) -> Result<WorkerEnd, ScanError> {
         match Box::pin(self.start(&trail)).await? {
             ControlFlow::Continue(part) => Box::pin(self.run_alone(part, trail)).await.1,
             ControlFlow::Break(result) => Ok(result),
         }
     }
 
-    async fn run_alone(&self, part: Part, trail: AuditTrail) -> (Part, Result<WorkResult, ScanError>) {
+    async fn run_alone(&self, part: Part, trail: AuditTrail) -> (Part, Result<WorkerEnd, ScanError>) {
         let journal = RunJournal { trail, progress: &self.progress };
         let workers = [self];
         let mut driven = tokio::select! {
@@ -212,13 +203,13 @@ impl Worker {
             never = self.explain_slow_opening() => never,
         };
         let part = driven.parts.remove(0);
-        let failure = driven.failure.filter(|_| matches!(part.end(), Some(PartEnd::HandedOver)));
+        let failure = driven.failure.filter(|_| part.end() == Some(&RunEnd::Interrupted));
         let result = failure.map_or_else(|| Ok(self.conclude(&part)), Err);
         (part, result)
     }
 
     /// Makes all checks that precede the first move.
-    async fn start(&mut self, trail: &AuditTrail) -> Result<ControlFlow<WorkResult, Part>, ScanError> {
+    async fn start(&mut self, trail: &AuditTrail) -> Result<ControlFlow<WorkerEnd, Part>, ScanError> {
         if self.supervision.ended.is_cancelled() {
             return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Cancelled).await));
         }
@@ -231,14 +222,20 @@ impl Worker {
                 "the connection leads to the broker {found}, but the pipeline's {} are on {recorded}: correct the connection, then create a new replay",
                 self.capabilities().words.queues
             );
-            return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::Failed, &why))));
+            return Ok(ControlFlow::Break(WorkerEnd::Finished(ProgressOutcome::new(
+                ReplayReason::Failed,
+                &why,
+            ))));
         }
         let transfer = self.task.prepare_transfer().await?;
         self.progress.report_outages_of(transfer.clone());
         let is_first = self.progress.part().checkpoint.is_none();
         if is_first && let Some(why) = start::refuse_start(&self.task.plan, &*transfer) {
             tracing::warn!(why, "the replay does not start");
-            return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &why))));
+            return Ok(ControlFlow::Break(WorkerEnd::Finished(ProgressOutcome::new(
+                ReplayReason::PreflightFailed,
+                &why,
+            ))));
         }
         let refusal = start::refuse_originals(&self.task.plan, &*transfer)
             .or_else(|| start::refuse_other_subject(&self.task.plan, &*transfer));
@@ -256,7 +253,7 @@ impl Worker {
             self.supervision.ended.run_until_cancelled(Box::pin(self.task.read_history(&self.stop))).await;
         match read {
             None => return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Cancelled).await)),
-            Some(Err(ScanError::Cancelled)) => return Ok(ControlFlow::Break(WorkResult::Interrupted)),
+            Some(Err(ScanError::Cancelled)) => return Ok(ControlFlow::Break(WorkerEnd::Interrupted)),
             Some(result) => result?,
         }
         self.task.read_depths_before(is_first).await;
@@ -280,7 +277,7 @@ impl Worker {
     }
 
     /// Ends a replay that this worker has not run.
-    async fn end_early(&self, outcome: ReplayOutcome) -> WorkResult {
+    async fn end_early(&self, outcome: ReplayOutcome) -> WorkerEnd {
         let driven =
             Box::pin(RunWorkers(&[self]).end(vec![self.to_part(Evidence::default())], outcome)).await;
         self.conclude(&driven.parts[0])
@@ -296,12 +293,12 @@ impl Worker {
     }
 
     /// Waits for the next attempt. Returns a result if the worker must end instead.
-    async fn wait_or_end(&self, time: Duration) -> Option<WorkResult> {
+    async fn wait_or_end(&self, time: Duration) -> Option<WorkerEnd> {
         match self.is_over_within(time).await {
             true if self.supervision.ended.is_cancelled() => {
                 Some(self.end_early(ReplayOutcome::Cancelled).await)
             }
-            true => Some(WorkResult::Interrupted),
+            true => Some(WorkerEnd::Interrupted),
             false if self.is_past_deadline() => Some(self.end_early(ReplayOutcome::DeadlineExceeded).await),
             false => None,
         }
@@ -346,5 +343,5 @@ async fn finish(
             () = &mut final_write => return Err(error.into()),
         }
     }
-    Ok(WorkerEnd::Finished)
+    Ok(WorkerEnd::Finished(outcome))
 }

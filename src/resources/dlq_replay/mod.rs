@@ -10,6 +10,7 @@ mod derived_pace;
 mod edit;
 mod groups;
 mod max_rate;
+mod outcome;
 mod outdated;
 mod plan;
 mod policy_needs;

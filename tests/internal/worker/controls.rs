@@ -132,11 +132,11 @@ async fn stopped_worker_hands_over_without_a_duplicate() {
 async fn finished_replay_never_starts_again() {
     let fixture = with_dead_letters(5).await;
     let replay = TestReplay::plan(&fixture, json!({})).await;
-    replay.finish().await;
+    let outcome = replay.finish().await;
     let saves = replay.storage.saves.load(Ordering::Relaxed);
     fixture.broker.set_down(true);
 
-    assert_eq!(replay.work_until(&CancellationToken::new()).await, Some(WorkerEnd::Finished));
+    assert_eq!(replay.work_until(&CancellationToken::new()).await, Some(WorkerEnd::Finished(outcome)));
     assert_eq!(replay.storage.saves.load(Ordering::Relaxed), saves);
 }
 

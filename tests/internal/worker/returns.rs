@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_replay::run::ReplayStage;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -75,17 +76,18 @@ async fn returns_that_another_reader_holds_are_never_reported_as_none() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cancellation_before_the_count_of_returns_is_no_success() {
+async fn cancellation_during_the_final_wait_ends_as_cancelled() {
     let fixture = with_dead_letters(8).await;
     let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Acknowledge);
     let replay = TestReplay::plan(&fixture, waiting_for_returns()).await;
 
     let cancel = async {
-        sleep(Duration::from_secs(30)).await;
+        replay.wait_for(|progress| progress.stage() == ReplayStage::AwaitingResults).await;
         replay.cancel();
     };
 
-    assert_eq!(replay.finish_while(cancel).await.result, ReplayReason::CompletedWithFailures);
+    assert_eq!(replay.finish_while(cancel).await.result, ReplayReason::Cancelled);
+    assert_eq!(replay.progress().replayed, 8);
 }
 
 #[tokio::test(start_paused = true)]

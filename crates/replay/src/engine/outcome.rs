@@ -72,13 +72,13 @@ impl Checkpoint {
     }
 }
 
-/// How a worker's part in a run ended.
+/// How a run has ended, or one of its parts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunEnd {
     /// The run is finished and can't be resumed.
     Finished(ReplayOutcome),
-    /// The worker was asked to stop: nothing is unacknowledged, and another worker may resume
-    /// from the last checkpoint.
+    /// Nothing is unacknowledged, and another run continues from the last checkpoint: the worker was asked to stop, or the
+    /// part has left a joint run.
     Interrupted,
 }
 

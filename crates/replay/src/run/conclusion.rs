@@ -7,7 +7,7 @@ use super::event::{
 };
 use super::final_wait::FinalWait;
 use super::stage::ReplayStage;
-use super::state::{FinalCheck, PartActivity, PartEnd, PartResult};
+use super::state::PartActivity;
 use super::{Run, RunPhase};
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
 
@@ -86,7 +86,7 @@ impl Run {
                 self.phase = RunPhase::Concluding(Conclusion::new(ReplayOutcome::Completed))
             }
             RunEnd::Finished(outcome) => self.phase = RunPhase::Concluding(Conclusion::new(outcome)),
-            RunEnd::Interrupted => self.end_run(None),
+            RunEnd::Interrupted => self.end_run(&RunEnd::Interrupted),
         }
     }
 
@@ -122,7 +122,7 @@ impl Run {
         let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         let is_at_end = conclusion.outcome.is_at_end();
         if is_at_end && !is_complete && self.is_stopping {
-            return self.end_run(None);
+            return self.end_run(&RunEnd::Interrupted);
         }
         for (index, found) in parts.into_iter().zip(found) {
             let part = &mut self.parts[index];
@@ -160,7 +160,7 @@ impl Run {
             *is_cut_short = true;
             self.count_returns(CountUrgency::Brief, now);
         } else if has_waits && self.is_stopping {
-            self.end_run(None);
+            self.end_run(&RunEnd::Interrupted);
         } else if is_over && self.output.is_due(*count_at, now) {
             let has_time = waits.iter().all(|wait| now < deadlines[wait.part]);
             self.count_returns(
@@ -222,23 +222,21 @@ impl Run {
             return;
         };
         let mut counts = std::collections::BTreeMap::from_iter(counted.iter().copied().zip(counts));
+        let end = RunEnd::Finished(conclusion.outcome);
         for wait in &conclusion.waits {
             let part = &mut self.parts[wait.part];
-            let check: FinalCheck = wait.finish(part, counts.remove(&wait.part), now);
-            let is_cut_short = conclusion.is_cut_short && wait.counts_returns();
-            let outcome = conclusion.outcome.clone();
-            part.end = Some(PartEnd::Ended(PartResult { outcome, check: Some(check), is_cut_short }));
+            part.final_check =
+                Some(wait.finish(part, counts.remove(&wait.part), conclusion.is_cut_short, now));
+            part.end = Some(end.clone());
         }
-        self.end_run(Some(conclusion.outcome));
+        self.end_run(&end);
     }
 
-    /// Ends the parts that are still open. Without an outcome, another worker continues them.
-    fn end_run(&mut self, outcome: Option<ReplayOutcome>) {
+    /// Ends the parts that are still open.
+    fn end_run(&mut self, end: &RunEnd) {
         for part in self.parts.iter_mut().filter(|part| part.end.is_none()) {
             part.state.rate = 0.0;
-            part.end = Some(outcome.clone().map_or(PartEnd::HandedOver, |outcome| {
-                PartEnd::Ended(PartResult { outcome, check: None, is_cut_short: false })
-            }));
+            part.end = Some(end.clone());
         }
         self.phase = RunPhase::Ended;
         self.output.commands.push(RunCommand::End);

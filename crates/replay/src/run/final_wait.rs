@@ -168,6 +168,7 @@ impl FinalWait {
         &self,
         part: &mut Part,
         counted: Option<CountedReturns>,
+        is_cut_short: bool,
         now: Duration,
     ) -> FinalCheck {
         let unread =
@@ -198,6 +199,7 @@ impl FinalWait {
             grade: part.evidence.grade(),
             has_undelivered: part.evidence.has_undelivered(),
             waited: self.ended.map(|ended| ended.min(now) - self.began),
+            is_cut_short: is_cut_short && self.counts_returns(),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::Run;
 use super::stage::ReplayStage;
-use super::state::{PartActivity, PartEnd};
+use super::state::PartActivity;
 use crate::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use crate::engine::{MessageLabel, PassEnd};
 use crate::policy::{Allowance, MAX_SILENT_WAIT, Permit, TargetReport, Wait, takes_messages};
@@ -65,7 +65,7 @@ impl Run {
 
     pub(super) fn hand_over(&mut self, index: usize, now: Duration) {
         let part = &mut self.parts[index];
-        part.end = Some(PartEnd::HandedOver);
+        part.end = Some(RunEnd::Interrupted);
         part.handed_over = Some(now);
         part.flow.has_left_pass = self.engine.pass_state().is_moving;
         part.state.rate = 0.0;

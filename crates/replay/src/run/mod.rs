@@ -32,7 +32,7 @@ pub use self::event::{
 pub use self::part::Part;
 use self::part::RunContext;
 pub use self::stage::ReplayStage;
-pub use self::state::{FinalCheck, PartActivity, PartEnd, PartResult, PartState};
+pub use self::state::{FinalCheck, PartActivity, PartState};
 use self::transfer::PendingRead;
 use crate::engine::outcome::{Counts, RunEnd};
 use crate::engine::{CommandNumber, Engine, EngineCommand, EngineOptions};

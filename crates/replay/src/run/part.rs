@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::event::ReturnQuery;
-use super::state::{PartEnd, PartState};
-use crate::engine::outcome::{Checkpoint, Counts};
+use super::state::{FinalCheck, PartState};
+use crate::engine::outcome::{Checkpoint, Counts, RunEnd};
 use crate::engine::{DeliveredMessage, PassState};
 use crate::evidence::{ConsumerSample, Evidence};
 use crate::message::fingerprint::Fingerprint;
@@ -58,7 +58,8 @@ pub struct Part {
     pub(super) handed_over: Option<Duration>,
     /// Whether it has no more messages to move.
     pub(super) is_exhausted: bool,
-    pub(super) end: Option<PartEnd>,
+    pub(super) end: Option<RunEnd>,
+    pub(super) final_check: Option<FinalCheck>,
     policies: Vec<Box<dyn Policy>>,
     /// The messages of the current survey, if some of them can have to wait for others.
     candidates: Vec<PacedMessage>,
@@ -77,6 +78,7 @@ impl Part {
             handed_over: None,
             is_exhausted: false,
             end: None,
+            final_check: None,
             policies: Vec::new(),
             candidates: Vec::new(),
         }
@@ -91,8 +93,13 @@ impl Part {
     }
 
     /// Set once its run has ended.
-    pub fn end(&self) -> Option<&PartEnd> {
+    pub fn end(&self) -> Option<&RunEnd> {
         self.end.as_ref()
+    }
+
+    /// What has become of its moved messages. `None` unless it has finished, and a consumer has got one of them.
+    pub fn final_check(&self) -> Option<&FinalCheck> {
+        self.final_check.as_ref()
     }
 
     /// The messages that have left the replayed queue.

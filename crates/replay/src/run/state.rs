@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::stage::ReplayStage;
 use crate::count::Count;
-use crate::engine::outcome::{Checkpoint, ReplayOutcome};
+use crate::engine::outcome::Checkpoint;
 use crate::policy::PolicyFindings;
 use crate::results::progress::EvidenceGrade;
 
@@ -36,22 +36,6 @@ pub struct PartActivity {
     pub until: Option<Duration>,
 }
 
-#[derive(Clone, Debug)]
-pub enum PartEnd {
-    /// Another run continues it.
-    HandedOver,
-    Ended(PartResult),
-}
-
-#[derive(Clone, Debug)]
-pub struct PartResult {
-    pub outcome: ReplayOutcome,
-    /// `None` if no consumer has got a message.
-    pub check: Option<FinalCheck>,
-    /// Whether it was cancelled while it waited for its results.
-    pub is_cut_short: bool,
-}
-
 /// What has become of the moved messages.
 #[derive(Clone, Debug)]
 pub struct FinalCheck {
@@ -69,6 +53,8 @@ pub struct FinalCheck {
     pub has_undelivered: bool,
     /// `None` if the run has not waited for its consumers.
     pub waited: Option<Duration>,
+    /// Whether the replay was ended on request while it waited.
+    pub is_cut_short: bool,
 }
 
 impl FinalCheck {

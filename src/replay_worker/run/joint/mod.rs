@@ -20,15 +20,15 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use futures::StreamExt;
-use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::run::{Part, PartActivity, PartEnd, ReplayStage};
+use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
+use redrive_replay::run::{Part, PartActivity, ReplayStage};
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::journal::JointJournal;
 use super::host::RunWorkers;
-use super::{WorkResult, Worker};
+use super::{Worker, WorkerEnd};
 use crate::brokers::interface::ScanError;
 use crate::replay_worker::WorkerPlan;
 use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail};
@@ -146,7 +146,7 @@ impl JointRun {
         };
         for ((index, member), part) in members.into_iter().zip(driven.parts) {
             match part.end() {
-                Some(PartEnd::Ended(_)) => member.save(Ok(member.worker.conclude(&part))).await,
+                Some(RunEnd::Finished(_)) => member.save(Ok(member.worker.conclude(&part))).await,
                 _ if part.state().checkpoint.is_some() => drop(self.members.insert(index, (member, part))),
                 _ => {}
             }
@@ -174,7 +174,7 @@ impl JointRun {
 }
 
 impl JointMember {
-    async fn save(&self, result: Result<WorkResult, ScanError>) {
+    async fn save(&self, result: Result<WorkerEnd, ScanError>) {
         if let Err(error) = self.worker.save_result(result).await {
             tracing::warn!(%error, part = self.subject.run.name, "a new worker continues the part");
         }

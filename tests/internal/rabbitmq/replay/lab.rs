@@ -20,7 +20,7 @@ use redrive_replay::plan::messages::{PlanChecklist, PlannedMessages};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::policy::PartFacts;
 use redrive_replay::results::returns::ReturnCriteria;
-use redrive_replay::run::{Part, PartEnd, PartState, Run};
+use redrive_replay::run::{Part, PartState, Run};
 use redrive_replay::selection::classifier::MessageClassifier;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::settings::{
@@ -280,7 +280,7 @@ impl Start {
         };
         let driven = drive(run, transfer, &reports, steering).await;
         match (driven.parts[0].end(), driven.failure) {
-            (Some(PartEnd::Ended(result)), _) => Ok(RunEnd::Finished(result.outcome.clone())),
+            (Some(end @ RunEnd::Finished(_)), _) => Ok(end.clone()),
             (_, Some(ScanError::Broker(error))) => Err(error),
             _ => Ok(RunEnd::Interrupted),
         }

@@ -10,7 +10,7 @@ use crate::engine::{
 use crate::evidence::{ConsumerSample, Evidence};
 use crate::policy::{PartFacts, TargetReport};
 use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition};
-use crate::run::{CheckedTarget, Part, PartEnd, PartState, Run, RunCommand, RunEvent, RunObservation};
+use crate::run::{CheckedTarget, Part, PartState, Run, RunCommand, RunEvent, RunObservation};
 use crate::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
 const DEAD_LETTERS: u64 = 200;
@@ -247,10 +247,7 @@ impl ExpiringRun {
                 )])
             }
             RunCommand::End => {
-                self.end = self.engine.parts()[0].end().map(|end| match end {
-                    PartEnd::Ended(result) => RunEnd::Finished(result.outcome.clone()),
-                    PartEnd::HandedOver => RunEnd::Interrupted,
-                });
+                self.end = self.engine.parts()[0].end().cloned();
                 return Vec::new();
             }
             RunCommand::CountReturns(_) | RunCommand::Observe(RunObservation::Survey(_)) => {

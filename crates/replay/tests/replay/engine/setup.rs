@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use redrive_replay::engine::EngineOptions;
-use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome};
+use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome, RunEnd};
 use redrive_replay::evidence::Evidence;
 use redrive_replay::policy::PartFacts;
-use redrive_replay::run::{Part, PartEnd, PartState, Run};
+use redrive_replay::run::{Part, PartState, Run};
 use redrive_replay::settings::{Limits, ReplayControls};
 
 pub(crate) struct RunSetup {
@@ -43,7 +43,7 @@ pub(crate) fn pause_reason(run: &Run) -> Option<String> {
 
 pub(crate) fn outcome(run: &Run) -> ReplayOutcome {
     match run.parts()[0].end() {
-        Some(PartEnd::Ended(result)) => result.outcome.clone(),
+        Some(RunEnd::Finished(outcome)) => outcome.clone(),
         end => panic!("the run has no outcome: {end:?}"),
     }
 }

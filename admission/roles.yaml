@@ -141,17 +141,6 @@ rules:
     resources: [dlqreplays/status]
     verbs: [patch]
 ---
-# For replay workers of earlier versions, which may still run during an upgrade. They hold a Lease in the operator's
-# namespace while they read a queue.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: redrive-replay-worker-leases
-rules:
-  - apiGroups: [coordination.k8s.io]
-    resources: [leases]
-    verbs: [get, create, update, delete]
----
 # The operator, in every namespace whose pipelines it manages.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -261,4 +250,4 @@ rules:
   # The Lease for leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    verbs: [get, create, update, delete]
+    verbs: [get, create, update]

@@ -5,6 +5,4 @@
 {{- range .Values.watchNamespaces | default (list "") | uniq }}
 {{- include "redrive.grant" (merge (dict "name" (printf "%s-replay-worker" $name) "namespace" . "rules" $rules) $grant) }}
 {{- end }}
-{{- $rules = include "redrive.rules" (dict "root" . "role" "redrive-replay-worker-leases" "about" "") }}
-{{- include "redrive.grant" (merge (dict "name" (printf "%s-replay-worker-leases" $name) "namespace" .Release.Namespace "rules" $rules) $grant) }}
 {{- end }}

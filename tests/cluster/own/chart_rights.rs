@@ -40,11 +40,10 @@ const UNSEEN: &[(&str, &str)] = &[
     ("coordination.k8s.io/leases/* get", LEASES),
     ("coordination.k8s.io/leases/* create", LEASES),
     ("coordination.k8s.io/leases/* update", LEASES),
-    ("coordination.k8s.io/leases/* delete", LEASES),
 ];
 
 const RECOVERY: &str = "asked for by automatic replays";
-const LEASES: &str = "one operator of several leads, and workers of earlier versions lock their queue";
+const LEASES: &str = "asked for by leader election";
 
 /// Applies the chart's service accounts and RBAC objects in this world's namespace, and returns them.
 fn install(world: &World, values: &[String]) -> Vec<Value> {

@@ -61,7 +61,6 @@ pub(super) async fn make_account(world: &World) {
     let rules = json!([
         {"apiGroups": ["redrive.dev"], "resources": ["dlqreplays", "retrypipelines"], "verbs": ["get", "watch"]},
         {"apiGroups": ["redrive.dev"], "resources": ["dlqreplays/status"], "verbs": ["patch"]},
-        {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["get", "create", "update", "delete"]},
     ]);
     create::<Role>(world, json!({"metadata": name, "rules": rules})).await;
     let binding = json!({

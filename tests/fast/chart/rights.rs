@@ -31,10 +31,20 @@ fn by_default_both_accounts_have_the_rights_of_their_roles_and_no_others() {
         (key(OPERATOR, ""), all(&["redrive-operator", "redrive-operator-clusters"])),
         (key(OPERATOR, "redrive"), all(&["redrive-operator-workers"])),
         (key(WORKER, ""), all(&["redrive-replay-worker"])),
-        (key(WORKER, "redrive"), all(&["redrive-replay-worker-leases"])),
     ]);
     for helm in HELMS {
         assert_eq!(granted(&objects(&helm.template(&[]))), wanted, "{helm:?}");
+    }
+}
+
+/// A worker handles tenants' messages, and must not be able to disturb leader election.
+#[test]
+fn only_the_operator_has_rights_on_leases() {
+    for rendered in [objects(&Helm::Four.template(&[])), with("scoped"), with("strict"), with("team-console")] {
+        let granted = granted(&rendered);
+        assert!(granted.keys().any(|(account, _)| account == WORKER));
+        let on_leases = granted.iter().filter(|(_, rights)| rights.iter().any(|one| one.contains("/leases/")));
+        assert_eq!(Vec::from_iter(on_leases.map(|((account, _), _)| account)), [OPERATOR]);
     }
 }
 

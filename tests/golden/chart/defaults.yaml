@@ -713,30 +713,6 @@ spec:
       app.kubernetes.io/instance: redrive
       app.kubernetes.io/component: controller
 ---
-# Source: redrive/templates/worker-rights.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: redrive-replay-worker-leases
-  namespace: redrive
-  labels:
-    app.kubernetes.io/instance: redrive
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: redrive
-    app.kubernetes.io/part-of: redrive
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: redrive-0.1.0
-rules:
-  - apiGroups:
-    - coordination.k8s.io
-    resources:
-    - leases
-    verbs:
-    - get
-    - create
-    - update
-    - delete
----
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -811,29 +787,6 @@ rules:
     - get
     - create
     - update
-    - delete
----
-# Source: redrive/templates/worker-rights.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: redrive-replay-worker-leases
-  namespace: redrive
-  labels:
-    app.kubernetes.io/instance: redrive
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: redrive
-    app.kubernetes.io/part-of: redrive
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: redrive-0.1.0
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: redrive-replay-worker-leases
-subjects:
-  - kind: ServiceAccount
-    name: redrive-replay-worker
-    namespace: redrive
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -165,12 +165,9 @@ rules:
     - get
     - create
     - update
-    - delete
 ---
 # not there: ClusterRole redrive-replay-worker
 # not there: ClusterRoleBinding redrive-replay-worker
-# not there: Role redrive/redrive-replay-worker-leases
-# not there: RoleBinding redrive/redrive-replay-worker-leases
 # not there: ServiceAccount redrive/redrive-replay-worker
 # not there: ValidatingAdmissionPolicy pipeline-floor.redrive.dev
 # not there: ValidatingAdmissionPolicy pipeline-recovery.redrive.dev

@@ -200,30 +200,6 @@ rules:
     verbs:
     - get
 ---
-# Source: redrive/templates/worker-rights.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: redrive-staging-replay-worker-leases
-  namespace: redrive
-  labels:
-    app.kubernetes.io/instance: redrive
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: redrive
-    app.kubernetes.io/part-of: redrive
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: redrive-0.1.0
-rules:
-  - apiGroups:
-    - coordination.k8s.io
-    resources:
-    - leases
-    verbs:
-    - get
-    - create
-    - update
-    - delete
----
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -298,7 +274,6 @@ rules:
     - get
     - create
     - update
-    - delete
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -465,28 +440,6 @@ subjects:
     name: redrive-staging
     namespace: redrive
 ---
-# Source: redrive/templates/worker-rights.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: redrive-staging-replay-worker-leases
-  namespace: redrive
-  labels:
-    app.kubernetes.io/instance: redrive
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: redrive
-    app.kubernetes.io/part-of: redrive
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: redrive-0.1.0
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: redrive-staging-replay-worker-leases
-subjects:
-  - kind: ServiceAccount
-    name: redrive-replay-worker
-    namespace: redrive
----
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -637,9 +590,7 @@ automountServiceAccountToken: false
 # not there: CustomResourceDefinition retrypipelines.redrive.dev
 # not there: Deployment redrive/redrive
 # not there: PodDisruptionBudget redrive/redrive
-# not there: Role redrive/redrive-replay-worker-leases
 # not there: Role redrive/redrive-workers
-# not there: RoleBinding redrive/redrive-replay-worker-leases
 # not there: RoleBinding redrive/redrive-workers
 # not there: Service redrive/redrive-metrics
 # not there: ServiceAccount redrive/redrive

@@ -28,7 +28,9 @@ fn stored(commit: &str, version: &str, file: &str) -> String {
 
 /// Later exports from RabbitMQ 4.3 lack the internal exchanges that their bindings name. Other exports have them.
 fn with_internal_exchanges(mut definitions: Value) -> Value {
-    for (commit, version) in [("edcfc26", "40"), ("f263f3a", "40"), ("b669898", "43"), ("d0c58ec", "40")] {
+    let complete =
+        [("edcfc26", "40"), ("f263f3a", "40"), ("b669898", "43"), ("d0c58ec", "40"), ("7f8b5ca", "40")];
+    for (commit, version) in complete {
         let other: Value = serde_json::from_str(&stored(commit, version, "definitions.json")).unwrap();
         for exchange in other["exchanges"].as_array().unwrap() {
             let has = |list: &str, key: &str| {
@@ -53,7 +55,11 @@ fn stored_pipelines(commit: &str, version: &str) -> Vec<Value> {
 
 /// Loads a release's definitions, and creates the pipelines with their status. Returns their names.
 async fn restore(world: &mut World, commit: &str, version: &str, pipelines: Vec<Value>) -> Vec<String> {
-    let mut definitions = stored(commit, version, "definitions.json");
+    let mut definitions = match (commit, version) {
+        // The same vhost, after a replay has declared the queue of originals.
+        ("7f8b5ca", "43") => include_str!("../released/7f8b5ca/definitions-with-originals.json").to_owned(),
+        _ => stored(commit, version, "definitions.json"),
+    };
     // The ownership markers contain the namespace and the UIDs, which differ in this test.
     definitions = definitions.replace(&format!("released-{version}"), &world.namespace);
     let mut created = BTreeMap::new();
@@ -137,8 +143,10 @@ async fn pipelines_of_an_older_release_get_only_the_expected_additions(
 }
 
 #[rstest]
-#[case::on_4_3("d0c58ec", "43")]
-#[case::on_4_0("d0c58ec", "40")]
+#[case::on_4_3("7f8b5ca", "43")]
+#[case::on_4_0("7f8b5ca", "40")]
+#[case::of_d0c58ec_on_4_3("d0c58ec", "43")]
+#[case::of_d0c58ec_on_4_0("d0c58ec", "40")]
 #[case::of_3b39ebf_on_4_3("3b39ebf", "43")]
 #[case::of_3b39ebf_on_4_0("3b39ebf", "40")]
 #[case::of_8379fc7_on_4_3("8379fc7", "43")]

@@ -1,13 +1,20 @@
 //! The data that released versions have stored on each broker is read without a loss.
 
+mod identity;
+
 use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use k8s_openapi::api::core::v1::ConfigMap;
+use redrive_replay::dead_letter::kept::{KeptFor, KeptOperation};
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity};
+use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::hash;
 use redrive_replay::plan::messages::PlannedMessages;
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -15,6 +22,7 @@ use serde_json::{Value, json};
 
 use crate::replay_worker::audit::{AuditRecord, stored_records};
 use crate::replay_worker::plan::settings_hash;
+use crate::resources::replay_history::ReplayHistory;
 use crate::resources::{DlqReplay, RetryPipeline};
 
 fn read(commit: &str, folder: &str, file: &str) -> String {
@@ -34,12 +42,22 @@ fn parse_whole<T: Serialize + DeserializeOwned>(text: &str) -> T {
     parsed
 }
 
-fn read_fingerprints(export: &str) -> BTreeSet<Fingerprint> {
+/// The resources of a `List`.
+fn parse_items<T: Serialize + DeserializeOwned>(text: &str) -> Vec<T> {
+    let list: Value = serde_yaml::from_str(text).unwrap();
+    list["items"].as_array().unwrap().iter().map(|item| parse_whole(&item.to_string())).collect()
+}
+
+fn read_messages(export: &str) -> Vec<Message> {
     let mut reader = ExportReader::new(1, false);
     let lines = Vec::from_iter(export.lines().map(|line| reader.read_line(line.as_bytes()).unwrap()));
     reader.check_end().unwrap();
     assert!(lines.iter().all(|line| line.integrity == LineIntegrity::Unchanged));
-    lines.iter().map(|line| Fingerprint::of(&line.message)).collect()
+    lines.into_iter().map(|line| line.message).collect()
+}
+
+fn read_fingerprints(export: &str) -> BTreeSet<Fingerprint> {
+    read_messages(export).iter().map(Fingerprint::of).collect()
 }
 
 #[rstest]
@@ -50,7 +68,7 @@ fn read_fingerprints(export: &str) -> BTreeSet<Fingerprint> {
 fn suspended_plan_keeps_its_settings_and_names_the_exported_messages(
     #[case] folder: &str,
     #[case] pipeline: &str,
-    #[values("3b39ebf", "d0c58ec")] commit: &str,
+    #[values("3b39ebf", "d0c58ec", "7f8b5ca")] commit: &str,
 ) {
     let pipeline: RetryPipeline = parse_whole(&read(commit, folder, pipeline));
     let replay: DlqReplay = parse_whole(&read(commit, folder, "planned-replay.yaml"));
@@ -66,10 +84,83 @@ fn suspended_plan_keeps_its_settings_and_names_the_exported_messages(
     );
 }
 
+/// `findings` are those that the hash covers. A plan shows others too, and hides `KeyOrder`.
+#[rstest]
+#[case::rabbitmq(".", "pipeline-with-replays.yaml", vec![info(FindingCode::NoErrorTypes)])]
+#[case::kafka("kafka", "pipeline.yaml", vec![warning(FindingCode::TargetUnread), warning(FindingCode::KeyOrder)])]
+#[case::sqs("sqs", "pipeline.yaml", vec![info(FindingCode::ConsumersUncounted), info(FindingCode::NoErrorTypes)])]
+#[case::nats("nats", "pipeline.yaml", vec![info(FindingCode::TargetSubject), info(FindingCode::NoErrorTypes)])]
+fn same_spec_findings_and_messages_give_the_released_plan_hash(
+    #[case] folder: &str,
+    #[case] pipeline: &str,
+    #[case] findings: Vec<PreflightFinding>,
+) {
+    let pipeline: RetryPipeline = parse_whole(&read("7f8b5ca", folder, pipeline));
+    let replay: DlqReplay = parse_whole(&read("7f8b5ca", folder, "planned-replay.yaml"));
+    let (run, plan) = (replay.to_settings(&pipeline).unwrap(), replay.plan().unwrap());
+
+    let checked = hash::hash(&run.immutable, &run.pace, &run.guard, &plan.routes, &findings);
+
+    assert_eq!(hash::with_messages(&checked, &plan.exact.as_ref().unwrap().digest), plan.hash);
+}
+
+fn info(code: FindingCode) -> PreflightFinding {
+    PreflightFinding::info(code, String::new())
+}
+
+fn warning(code: FindingCode) -> PreflightFinding {
+    PreflightFinding::warning(code, String::new())
+}
+
+#[rstest]
+fn pipelines_keep_their_status(#[values("rabbitmq-40", "rabbitmq-43")] folder: &str) {
+    assert!(!parse_items::<RetryPipeline>(&read("7f8b5ca", folder, "pipelines.yaml")).is_empty());
+}
+
+#[test]
+fn histories_keep_their_finished_and_unfinished_replays() {
+    let histories: Vec<ReplayHistory> = parse_items(&read("7f8b5ca", ".", "replay-histories.yaml"));
+    assert_eq!(Vec::from_iter(histories.iter().map(|history| history.spec.replays.len())), [1, 2]);
+}
+
+#[test]
+fn status_keeps_its_rollouts_and_recent_errors() {
+    let pipeline: RetryPipeline = parse_whole(&read("7f8b5ca", "rabbitmq", "pipeline.yaml"));
+    let sample: Value = serde_json::from_str(&read("7f8b5ca", "rabbitmq", "recent-errors.jsonl")).unwrap();
+    assert_eq!(pipeline.consumer_status().unwrap().rollouts.len(), 2);
+    assert!(pipeline.last_rollout_end().is_some());
+    assert_eq!(
+        json!(Vec::from_iter(pipeline.recent_causes().iter().map(|cause| &cause.id))),
+        json!([sample["cause"]])
+    );
+}
+
+#[test]
+fn kept_originals_name_their_replay() {
+    for message in read_messages(&read("7f8b5ca", ".", "originals.jsonl")) {
+        let kept = KeptFor::read(&message.properties).unwrap();
+        assert_eq!((kept.operation, kept.requested_by.as_deref()), (KeptOperation::Replay, Some("admin")));
+    }
+}
+
+#[test]
+fn edit_keeps_its_status_and_its_original_in_the_parking_lot() {
+    parse_whole::<DlqReplay>(&read("7f8b5ca", "rabbitmq", "finished-replay.yaml"));
+    let [original] = read_messages(&read("7f8b5ca", "rabbitmq", "parking-lot.jsonl")).try_into().unwrap();
+    assert_eq!(KeptFor::read(&original.properties).unwrap().operation, KeptOperation::Edit);
+    assert_eq!(original.body, r#"{"order": 0, "note": "Größe"}"#.as_bytes());
+}
+
+#[test]
+fn audit_file_of_an_edit_is_read_whole() {
+    let audit = read("8379fc7", ".", "edit.audit.jsonl");
+    assert!(!Vec::from_iter(audit.lines().map(parse_whole::<AuditRecord>)).is_empty());
+}
+
 #[rstest]
 fn finished_replay_keeps_its_status(
     #[values("kafka", "sqs", "nats")] folder: &str,
-    #[values("3b39ebf", "d0c58ec")] commit: &str,
+    #[values("3b39ebf", "d0c58ec", "7f8b5ca")] commit: &str,
 ) {
     parse_whole::<DlqReplay>(&read(commit, folder, "finished-replay.yaml"));
 }
@@ -82,7 +173,7 @@ fn finished_replay_keeps_its_status(
 fn archive_and_audit_file_are_read_whole(
     #[case] folder: &str,
     #[case] name: &str,
-    #[values("3b39ebf", "d0c58ec")] commit: &str,
+    #[values("3b39ebf", "d0c58ec", "7f8b5ca")] commit: &str,
 ) {
     let archived = read_fingerprints(&read(commit, folder, &format!("{name}.archive.jsonl")));
     let audit = read(commit, folder, &format!("{name}.audit.jsonl"));
@@ -92,6 +183,7 @@ fn archive_and_audit_file_are_read_whole(
 #[rstest]
 #[case::without_key("3b39ebf", None)]
 #[case::with_key("d0c58ec", Some("order=1"))]
+#[case::last("7f8b5ca", Some("order=1"))]
 fn audit_topic_is_read_whole(#[case] commit: &str, #[case] key: Option<&str>) {
     for line in read(commit, "kafka", "audit-topic.jsonl").lines() {
         let record: Value = serde_json::from_str(line).unwrap();
@@ -101,8 +193,11 @@ fn audit_topic_is_read_whole(#[case] commit: &str, #[case] key: Option<&str>) {
 }
 
 #[rstest]
-fn audit_record_in_a_status_keeps_its_key(#[values("sqs", "nats")] folder: &str) {
-    let replay: DlqReplay = parse_whole(&read("d0c58ec", folder, "finished-replay.yaml"));
+fn audit_record_in_a_status_keeps_its_key(
+    #[values("sqs", "nats")] folder: &str,
+    #[values("d0c58ec", "7f8b5ca")] commit: &str,
+) {
+    let replay: DlqReplay = parse_whole(&read(commit, folder, "finished-replay.yaml"));
     let stored = replay.status.unwrap().progress.unwrap().audit_records.unwrap();
     let keys = Vec::from_iter(stored_records(&stored.0).map(|record| record.key));
     assert!(matches!(&keys[..], [Some(key)] if key.starts_with("order=")), "{keys:?}");

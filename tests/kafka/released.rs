@@ -1,4 +1,4 @@
-//! The ledgers and the archive that released versions have written. In those of d0c58ec, the last record is reopened.
+//! The ledgers and the archive that released versions have written. From d0c58ec on, the last record is reopened.
 
 use redrive_testkit::kafka::TestRecord;
 use rstest::rstest;
@@ -35,7 +35,7 @@ fn contents(lines: &[Value]) -> Vec<[&Value; 4]> {
 #[rstest]
 #[tokio::test]
 async fn released_ledger_hides_its_records_as_a_file_and_as_a_topic(
-    #[values("3b39ebf", "d0c58ec")] commit: &str,
+    #[values("3b39ebf", "d0c58ec", "7f8b5ca")] commit: &str,
 ) {
     let orders = Orders::create(&[]).await;
     orders.kafka.produce(&orders.dlt, &read_records(commit, "dead-letter-topic.jsonl")).await;
@@ -48,7 +48,7 @@ async fn released_ledger_hides_its_records_as_a_file_and_as_a_topic(
 
     std::fs::write(orders.directory.path().join("ledger"), rename(&read(commit, "ledger-file.jsonl")))
         .unwrap();
-    assert_eq!(contents(&export(&orders, &["--ledger=ledger"])), contents(&all[1..]));
+    assert_eq!(contents(&export(&orders, &["--ledger-file=ledger"])), contents(&all[1..]));
 
     let mut entries = read_records(commit, "ledger-topic.jsonl");
     for bytes in entries.iter_mut().flat_map(|entry| [&mut entry.key, &mut entry.value]).flatten() {
@@ -64,7 +64,7 @@ async fn released_ledger_hides_its_records_as_a_file_and_as_a_topic(
 
 #[rstest]
 #[tokio::test]
-async fn released_archive_restores_its_record(#[values("3b39ebf", "d0c58ec")] commit: &str) {
+async fn released_archive_restores_its_record(#[values("3b39ebf", "d0c58ec", "7f8b5ca")] commit: &str) {
     let orders = Orders::create(&[]).await;
 
     orders.run("restore", &[&path(commit, "replay.archive.jsonl")]).succeeds();

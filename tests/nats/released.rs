@@ -16,6 +16,7 @@ fn parse_lines(text: &str) -> Vec<Value> {
 #[rstest]
 #[case::without_sizes("3b39ebf", "REDRIVE_DLQ_ORDERS_billing (max_bytes)")]
 #[case::with_sizes("d0c58ec", "unchanged")]
+#[case::last("7f8b5ca", "unchanged")]
 #[tokio::test]
 async fn released_streams_keep_their_dead_letters_and_the_collector_continues(
     #[case] commit: &str,

@@ -9,7 +9,7 @@ use crate::orders::Orders;
 #[rstest]
 #[tokio::test]
 async fn released_archive_restores_its_message_with_typed_attributes(
-    #[values("3b39ebf", "d0c58ec")] commit: &str,
+    #[values("3b39ebf", "d0c58ec", "7f8b5ca")] commit: &str,
 ) {
     let archive = format!("{}/tests/released/{commit}/sqs/replay.archive.jsonl", env!("CARGO_MANIFEST_DIR"));
     let orders = Orders::create().await;

@@ -205,6 +205,10 @@ mod tests {
             include_str!("../../../tests/released/d0c58ec/finished-replays.yaml"),
             include_str!("../../../tests/released/d0c58ec/replays.yaml"),
         );
+        assert_known(
+            include_str!("../../../tests/released/7f8b5ca/finished-replays.yaml"),
+            include_str!("../../../tests/released/7f8b5ca/replays.yaml"),
+        );
     }
 
     fn assert_known(config_map: &str, replays: &str) {

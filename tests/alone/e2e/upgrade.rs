@@ -53,6 +53,16 @@ async fn until_recovered(world: &World, least: usize) -> usize {
     .await
 }
 
+/// Waits until the history of `orders` has these replays, each as `NAME=RESULT`.
+async fn until_history_has(world: &World, wanted: &str) {
+    let format = r#"jsonpath={range .spec.replays[*]}{.name}={.result}{" "}{end}"#;
+    eventually("the history has the replays of both versions", async || {
+        let found = kubectl::say(&["get", "replayhistory", "orders", "-n", &world.namespace, "-o", format]);
+        if found.trim() == wanted { Ok(()) } else { Err(found) }
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade() {
     let built = Command::new("hack/released").output().unwrap();
@@ -82,20 +92,13 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
     // The lowest pace, because an upgrade can take minutes on a busy machine.
     world.edit_replay("running", json!({"pace": {"messagesPerSecond": 1, "batch": 1}})).await;
 
-    // Earlier releases lack this CRD, so an upgrade must be able to create it.
-    kubectl::say(&[
-        "delete",
-        "crd",
-        "causenotesets.redrive.dev",
-        "replayhistories.redrive.dev",
-        "--ignore-not-found",
-    ]);
     // Without a release build both images have the same tag, and only the annotation replaces the pod.
     release.upgrade(&format!("{},podAnnotations.version=new", node::image().values()));
     next_pod(&world, "controller", Some(&old_operator)).await;
     release.is_available().await;
     assert!(in_queue(&world).await < before + MESSAGES, "the replay has ended before the upgrade");
     assert!(until_recovered(&world, 1).await < MESSAGES, "the recovery has ended before the upgrade");
+    assert!(!kubectl::say(&["get", "roles", "-n", &world.namespace, "-o", "name"]).contains("worker-leases"));
     let duplicates = end_replay(&world, "running", before).await;
     println!("the replay that ran during the upgrade: {duplicates} duplicates possible");
 
@@ -104,6 +107,7 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
     end_replay(&world, "new", before).await;
     assert_eq!(world.until_phase("finished", "Completed").await.status.unwrap().summary, finished);
     world.until_messages(&[(DLQ, 0)]).await;
+    until_history_has(&world, "finished=Completed running=Completed new=Completed").await;
     for (name, _) in pipelines {
         world.edit(name, json!({"owner": {"team": "upgraded"}})).await;
         world.ready(name).await;

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::scene::{NatsScene, STREAM};
 use crate::support::replays::moved;
+use crate::support::world::World;
 
 fn path(commit: &str, file: &str) -> String {
     format!("{}/tests/released/{commit}/nats/{file}", env!("CARGO_MANIFEST_DIR"))
@@ -18,10 +19,20 @@ fn read(commit: &str, file: &str) -> Value {
     serde_yaml::from_str(&std::fs::read_to_string(path(commit, file)).unwrap()).unwrap()
 }
 
+/// The hash that this version gives to the plan of a suspended replay.
+async fn make_plan_hash(world: &World, spec: &Value) -> String {
+    world.replay("again", spec.clone()).await;
+    let replay =
+        world.until_replay("again", "has a plan", |replay| json!(replay.status)["plan"].is_object()).await;
+    world.delete_replay("again").await;
+    world.until_replay_is_gone("again").await;
+    replay.status.unwrap().plan.unwrap().hash
+}
+
 #[rstest]
 #[tokio::test]
 async fn released_plan_starts_on_the_released_streams_and_leaves_later_messages(
-    #[values("3b39ebf", "d0c58ec")] commit: &str,
+    #[values("3b39ebf", "d0c58ec", "7f8b5ca")] commit: &str,
 ) {
     let mut scene = NatsScene::new("nats-released", "limits").await;
     scene.nats.delete_stream(STREAM).await;
@@ -35,12 +46,13 @@ async fn released_plan_starts_on_the_released_streams_and_leaves_later_messages(
     assert_eq!(scene.take_replayed().await.len(), 1);
     let spec = &read(commit, "pipeline.yaml")["spec"];
     scene.start(json!({"messageKey": spec["messageKey"], "replayPolicy": spec["replayPolicy"]})).await;
+    let planned = read(commit, "planned-replay.yaml");
+    assert_eq!(make_plan_hash(&scene.world, &planned["spec"]).await, planned["status"]["plan"]["hash"]);
     scene.fail(&["later".to_owned()], Answer::Nak).await;
     assert_eq!(scene.until_count("/collector/collected", 6).await.status.unwrap().drift, None);
 
     let world = &mut scene.world;
     world.stop().await;
-    let planned = read(commit, "planned-replay.yaml");
     world.replay("planned", planned["spec"].clone()).await;
     let status = Patch::Merge(json!({"status": planned["status"]}));
     let replay = world.replays().patch_status("planned", &PatchParams::default(), &status).await.unwrap();

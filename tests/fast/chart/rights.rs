@@ -40,10 +40,12 @@ fn by_default_both_accounts_have_the_rights_of_their_roles_and_no_others() {
 /// A worker handles tenants' messages, and must not be able to disturb leader election.
 #[test]
 fn only_the_operator_has_rights_on_leases() {
-    for rendered in [objects(&Helm::Four.template(&[])), with("scoped"), with("strict"), with("team-console")] {
+    for rendered in [objects(&Helm::Four.template(&[])), with("scoped"), with("strict"), with("team-console")]
+    {
         let granted = granted(&rendered);
         assert!(granted.keys().any(|(account, _)| account == WORKER));
-        let on_leases = granted.iter().filter(|(_, rights)| rights.iter().any(|one| one.contains("/leases/")));
+        let on_leases =
+            granted.iter().filter(|(_, rights)| rights.iter().any(|one| one.contains("/leases/")));
         assert_eq!(Vec::from_iter(on_leases.map(|((account, _), _)| account)), [OPERATOR]);
     }
 }

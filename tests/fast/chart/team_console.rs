@@ -37,6 +37,7 @@ fn the_chart_renders_the_same_without_the_consoles_defaults() {
 #[case::with_team_console(include_str!("../../released/8379fc7/replay-identity.yaml"), true)]
 #[case::with_accounts(include_str!("../../released/3b39ebf/replay-identity.yaml"), true)]
 #[case::d0c58ec(include_str!("../../released/d0c58ec/replay-identity.yaml"), true)]
+#[case::last(include_str!("../../released/7f8b5ca/replay-identity.yaml"), true)]
 fn released_operator_accepts_the_identity_policy(#[case] released: &str, #[case] has_console: bool) {
     let released = policies(&[released]).unwrap().remove(0);
     let console = format!("--set=admission.teamConsole={has_console}");

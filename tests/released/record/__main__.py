@@ -1,4 +1,4 @@
-"""Records what a released binary stores on Kafka, SQS or NATS. ../README.md has the commands."""
+"""Records what a released binary stores on one broker. ../README.md has the commands."""
 
 import argparse
 import os
@@ -6,10 +6,11 @@ from pathlib import Path
 
 import on_kafka
 import on_nats
+import on_rabbitmq
 import on_sqs
 from recording import Recording
 
-BROKERS = {"kafka": on_kafka.record, "sqs": on_sqs.record, "nats": on_nats.record}
+BROKERS = {"rabbitmq": on_rabbitmq.record, "kafka": on_kafka.record, "sqs": on_sqs.record, "nats": on_nats.record}
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("binary", type=Path)

@@ -10,9 +10,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import nats
-from recording import ORDERS, kubectl, manifest
+from recording import ORDERS, VARIED_BODIES, kubectl, manifest
 
 QUEUE = "--queue=ORDERS/billing"
+DLQ_STREAM = "REDRIVE_DLQ_ORDERS_billing"
+OWN_COPY = "redrive.dlq.ORDERS.billing.failed.{}.on.orders.created"
 SPEC = {
     "broker": {"nats": {"secretRef": {"name": "broker"}, "stream": "ORDERS", "consumer": "billing"}},
     "source": {"ownership": "External"},
@@ -64,7 +66,35 @@ def record_streams(recording, prefix):
             archive.add(Path(directory, "jetstream/$G/streams"), ".")
 
 
+async def publish_own_copies(url):
+    """Dead letters that a consumer publishes itself."""
+    async with await nats.connect(url) as client:
+        for number, body in enumerate(VARIED_BODIES):
+            headers = {"x-error-type": "KeyError", "Redrive-Failure": "{}"} if number % 2 else None
+            await client.jetstream().publish(OWN_COPY.format(number), body, headers=headers)
+
+
+async def read_dead_letters(url):
+    """Each message as `STREAM.MSG.GET` returns it."""
+    async with await nats.connect(url) as client:
+        state = (await client.jetstream().stream_info(DLQ_STREAM)).state
+        requests = [json.dumps({"seq": number}).encode() for number in range(state.first_seq, state.last_seq + 1)]
+        replies = [await client.request(f"$JS.API.STREAM.MSG.GET.{DLQ_STREAM}", request) for request in requests]
+        return [json.loads(reply.data)["message"] for reply in replies]
+
+
+def record_varied(recording):
+    with tempfile.TemporaryDirectory() as directory, run_server(Path(directory)) as url:
+        asyncio.run(create_consumer(url))
+        recording.redrive("apply", "-f", "-", "--broker", url, text=manifest("RetryPipeline", "orders", SPEC))
+        asyncio.run(fail_orders(url))
+        asyncio.run(publish_own_copies(url))
+        recording.write("varied-export.jsonl", recording.redrive("export", "--broker", url, QUEUE))
+        recording.write_lines("varied-messages.jsonl", asyncio.run(read_dead_letters(url)))
+
+
 def record(recording):
+    record_varied(recording)
     with record_streams(recording, "applied-") as url:
         recording.redrive("apply", "-f", "-", "--broker", url, text=manifest("RetryPipeline", "orders", SPEC))
         asyncio.run(fail_orders(url))

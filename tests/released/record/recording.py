@@ -1,5 +1,6 @@
 """Runs the released binary, and writes its results into the folder of one broker."""
 
+import gzip
 import json
 import subprocess
 from contextlib import contextmanager
@@ -9,6 +10,7 @@ from pathlib import Path
 NAMESPACE = "released-brokers"
 # Each broker gets a dead letter for each order.
 ORDERS = [json.dumps({"order": number, "note": "Größe"}, ensure_ascii=False) for number in range(5)]
+VARIED_BODIES = [b"", b"\x00\xff", "Größe".encode("utf-16"), gzip.compress(ORDERS[0].encode(), mtime=0)]
 # Puts the order's number into the operator's audit records.
 AUDITED_KEY = {"messageKey": {"body": "/order"}, "replayPolicy": {"allowBody": True, "auditHeaders": ["/order"]}}
 UNATTENDED = ["--yes", "--without-consumers", "--wait-for-returns=0s"]
@@ -37,6 +39,9 @@ class Recording:
     def write(self, name, text):
         (self.folder / name).write_text(text)
 
+    def write_lines(self, name, values):
+        self.write(name, "".join(json.dumps(value) + "\n" for value in values))
+
     def redrive(self, *arguments, text=""):
         command = [self.binary, *arguments]
         ended = subprocess.run(command, input=text, cwd=self.folder, text=True, check=True, stdout=subprocess.PIPE)
@@ -55,7 +60,7 @@ class Recording:
         operator = subprocess.Popen([self.binary, "controller", *scope, *local, *flags])
         try:
             kubectl("create", "secret", "generic", "broker", *(f"--from-literal={key}={secret[key]}" for key in secret))
-            kubectl("create", "-f", "-", text=manifest("RetryPipeline", "orders", spec | AUDITED_KEY))
+            kubectl("create", "-f", "-", text=manifest("RetryPipeline", "orders", AUDITED_KEY | spec))
             kubectl("wait", "--for=condition=Ready", "--timeout=2m", "retrypipeline/orders")
             yield
         finally:

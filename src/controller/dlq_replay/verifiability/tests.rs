@@ -278,6 +278,7 @@ fn message_for_unreadable_policies_asks_for_the_read_permission() {
 #[case::with_team_console(include_str!("../../../../tests/released/8379fc7/replay-identity.yaml"))]
 #[case::with_accounts(include_str!("../../../../tests/released/3b39ebf/replay-identity.yaml"))]
 #[case::d0c58ec(include_str!("../../../../tests/released/d0c58ec/replay-identity.yaml"))]
+#[case::last(include_str!("../../../../tests/released/7f8b5ca/replay-identity.yaml"))]
 fn released_identity_policy_counts_only_with_all_its_rules(#[case] text: &str) {
     let released = policies(&[text]).unwrap().remove(0).spec.unwrap();
     assert_eq!(found_in_policy(|policy| *policy = released.clone()), []);

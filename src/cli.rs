@@ -56,6 +56,7 @@ mod stack;
 mod status;
 mod steer;
 mod suggested_command;
+mod suggestions;
 mod table;
 mod units;
 mod version;
@@ -108,7 +109,6 @@ enum Command {
     /// Approve another user's replay.
     Approve(approve::ApproveArguments),
     /// Pause a replay.
-    #[command(alias = "pause")]
     Suspend(steer::ReplayControlArguments),
     /// Resume a paused replay, or send its test messages now.
     Resume(steer::ReplayControlArguments),
@@ -119,7 +119,7 @@ enum Command {
     /// Generate RetryPipeline manifests from the queues of RabbitMQ.
     Import(Box<import::ImportArguments>),
     /// Show what a RetryPipeline would change on its broker.
-    #[command(name = "diff", alias = "plan")]
+    #[command(name = "diff")]
     Plan(Box<plan::PlanArguments>),
     /// Print the code that a RabbitMQ client needs for a pipeline.
     Client(client::ClientArguments),
@@ -306,7 +306,8 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Arguments, cla
     let command = if is_plugin { as_plugin(Arguments::command()) } else { Arguments::command() };
     let lists_all = arguments.iter().any(|argument| *argument == *format!("--{}", help::ALL_FLAG));
     let command = help::with_help(command, lists_all);
-    command.try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches))
+    let matches = command.try_get_matches_from(&arguments);
+    Arguments::from_arg_matches(&matches.map_err(|error| suggestions::improve(error, &arguments))?)
 }
 
 /// Moves the subcommand before any leading cluster flags, because kubectl accepts these flags in either position.

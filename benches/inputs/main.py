@@ -27,7 +27,7 @@ def plan(text, *flags, codes):
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
         file.write(text)
         file.flush()
-        return lab.command("plan", "-f", file.name, *flags, codes=codes)
+        return lab.command("diff", "-f", file.name, *flags, codes=codes)
 
 
 def manifests():
@@ -42,11 +42,11 @@ def manifests():
         return "\n---\n".join(['{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}'] * count)
 
     for what, sizes, text, code in [
-        ("`plan -f`, pipelines", [200, 600, 2_000], pipelines, 0),
+        ("`diff -f`, pipelines", [200, 600, 2_000], pipelines, 0),
         ("the same, each with an error", [200, 600, 2_000], lambda count: pipelines(count, retri={}), 1),
-        ("`plan -f` refuses ConfigMaps", [2_000, 6_000, 20_000], config_maps, 1),
-        ("`plan -f` refuses a map of N keys with N aliases", [2_000, 6_000, 20_000], aliases, 1),
-        ("`plan -f` refuses nested lists", [10_000, 30_000, 1_000_000], lambda depth: "[" * depth, 1),
+        ("`diff -f` refuses ConfigMaps", [2_000, 6_000, 20_000], config_maps, 1),
+        ("`diff -f` refuses a map of N keys with N aliases", [2_000, 6_000, 20_000], aliases, 1),
+        ("`diff -f` refuses nested lists", [10_000, 30_000, 1_000_000], lambda depth: "[" * depth, 1),
     ]:
         row(what, sizes, [plan(text(size), codes=(code,)) for size in sizes])
 
@@ -167,7 +167,7 @@ def delete_queues(count: int) -> None:
 def queues():
     measurements = {
         "`import`, queues in the vhost": lambda: lab.command("import", "--vhost", lab.NAME, *lab.BROKER, codes=(0, 2)),
-        "`plan --broker` there": lambda: plan(lab.pipeline("bills"), *lab.BROKER, codes=(0, 2)),
+        "`diff --broker` there": lambda: plan(lab.pipeline("bills"), *lab.BROKER, codes=(0, 2)),
         "the operator starts and compares one pipeline there": lambda: lab.with_operator(lab.reconcile),
     }
     sizes = [1_000, 3_000, 10_000]

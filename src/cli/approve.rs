@@ -44,7 +44,7 @@ pub(super) struct ApproveArguments {
     name: String,
 
     /// Maximum number of messages to move or delete. Default: all that the plan selects.
-    #[arg(long = "limit", visible_alias = "max-messages", value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..))]
+    #[arg(long = "limit", value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..))]
     max_messages: Option<i64>,
 
     /// Comment to store with the approval.

@@ -46,12 +46,12 @@ pub(super) struct BrokerAccess {
     /// RabbitMQ's management UI as http://USER@HOST:15672, or kafka://HOST:PORT, sqs://REGION or nats://HOST:PORT.
     /// RabbitMQ also accepts an AMQP URL, and Amazon SQS a queue's URL or ARN. For NATS with TLS, write
     /// tls://HOST:PORT. Separate several servers of NATS with commas.
-    #[arg(long, visible_alias = "broker-uri", value_name = "URI", help_heading = "Broker")]
+    #[arg(long, value_name = "URI", help_heading = "Broker")]
     broker: Option<String>,
 
     /// RabbitMQ's AMQP address, such as amqp://HOST:5672. Default: the same host, and the port that the broker reports
     /// or the standard port.
-    #[arg(long, visible_alias = "amqp-uri", value_name = "URI", help_heading = "Broker")]
+    #[arg(long, value_name = "URI", help_heading = "Broker")]
     amqp: Option<String>,
 
     /// The broker user. Default: the one in --broker.

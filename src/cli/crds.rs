@@ -9,7 +9,7 @@ use crate::resources::crds;
 #[derive(Debug, clap::Args)]
 pub(super) struct CrdsArguments {
     /// Write one file for each kind to this directory. It is created if it is missing.
-    #[arg(long, visible_alias = "output", value_name = "DIR")]
+    #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 

@@ -81,7 +81,7 @@ pub(super) struct ImportArguments {
 
     /// Write an External pipeline for this work queue and this dead-letter queue. Repeat it for several. The
     /// first DLQ of a work queue is its main DLQ.
-    #[arg(long = "dlq", visible_alias = "dead-letter-queue", value_name = "WORK_QUEUE=DLQ", value_parser = queue_pair)]
+    #[arg(long = "dlq", value_name = "WORK_QUEUE=DLQ", value_parser = queue_pair)]
     dead_letter_queues: Vec<(String, String)>,
 
     /// Write deadLetter.ownership External even for queues that Redrive could adopt.

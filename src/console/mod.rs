@@ -93,7 +93,6 @@ fn router(console: &Arc<Console>) -> Router {
         .route(&queue, get(queue::show).post(queue::scan_again))
         .route(&format!("{queue}/causes/{{id}}"), get(cause::show).post(queue::scan_again))
         .route(&format!("{queue}/messages/{{id}}"), get(message::show).post(queue::scan_again))
-        .route(&format!("{queue}/messages/{{id}}/{{position}}"), get(message::redirect_from_position))
         .route(
             &format!("{queue}/causes/{{id}}/note"),
             get(pages::note_form::show).post(pages::note_form::save),

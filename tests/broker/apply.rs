@@ -72,7 +72,7 @@ async fn a_manifest_that_was_shortened_to_fit_a_queue_limit_is_applied() {
         let limit = format!("/vhost-limits/{}/max-queues", encode(&v.name));
         assert_eq!(v.raw("PUT", &limit, Some(serde_json::json!({"value": 3}))).await.0, 204);
         let long = manifest(&v.name, "[1s, 2s, 3s]");
-        let planned = run(V43, &["plan"], long.clone()).await;
+        let planned = run(V43, &["diff"], long.clone()).await;
         assert!(planned.out.contains("The vhost would have 5 queues"), "{}{}", planned.out, planned.err);
         let refused = run(V43, &["apply"], long).await;
         assert!(refused.code == 1 && refused.err.contains("queue limit"), "{}", refused.err);

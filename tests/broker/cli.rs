@@ -154,7 +154,7 @@ fn broker(version: &str) -> Url {
 }
 
 fn plan(uri: &str, manifest: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Ended {
-    let mut command = command::redrive(&["plan", "-f", "-", "--broker", uri]);
+    let mut command = command::redrive(&["diff", "-f", "-", "--broker", uri]);
     feed(command.args(arguments).envs(variables.iter().copied()), manifest).into()
 }
 

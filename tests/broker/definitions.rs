@@ -17,7 +17,7 @@ fn definitions(v: &Vhost, version: Version) -> String {
         v.name
     );
     let number = &format!("{}.{}", &version.series()[..1], &version.series()[1..]);
-    let arguments = ["plan", "-f", "-", "-o", "definitions", "--rabbitmq", number];
+    let arguments = ["diff", "-f", "-", "-o", "definitions", "--rabbitmq", number];
     let printed = Ended::from(feed(&mut command::redrive(&arguments), manifest));
     assert_eq!((printed.code, printed.err.as_str()), (0, ""));
     printed.out

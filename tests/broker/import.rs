@@ -39,7 +39,7 @@ fn import(vhost: &Vhost, arguments: &[&str]) -> Ended {
 /// exchange for replays.
 fn planned(vhost: &Vhost, manifests: &str) -> Vec<String> {
     let uri = uri(vhost.version);
-    let ended = redrive(&["plan", "-f", "-", "--broker", &uri, "-o", "json"], manifests);
+    let ended = redrive(&["diff", "-f", "-", "--broker", &uri, "-o", "json"], manifests);
     let report: serde_json::Value = serde_json::from_str(&ended.out).unwrap();
     assert_eq!(report["errors"], serde_json::json!([]), "{}", ended.out);
     let mut steps = Vec::new();

@@ -189,7 +189,7 @@ async fn the_kustomize_example_is_a_valid_pipeline() {
     let built = kubectl(&["kustomize", "examples/kustomize/production"], "shop").await;
     assert!(built.status.success(), "{}", text(&built.stderr));
     let mut plan = from_here(env!("CARGO_BIN_EXE_redrive"));
-    plan.args(["plan", "-f", "-"]);
+    plan.args(["diff", "-f", "-"]);
     let planned = run(plan, text(&built.stdout)).await;
     let out = text(&planned.stdout);
     assert!(planned.status.success(), "{}", text(&planned.stderr));

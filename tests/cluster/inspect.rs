@@ -169,7 +169,7 @@ async fn inspect_with_broker_credentials_needs_no_secret() {
     world.broker.create_user(&reader, "pass word", "policymaker").await;
     let rights = json!({"configure": "^$", "write": "^$", "read": "^orders\\.queue\\.dlq$"});
     world.broker.put(&["permissions", &world.vhost, &reader], rights).await;
-    let user = ["--broker-uri", &uri, "--amqp-uri", &world.broker.amqp, "--username", &reader];
+    let user = ["--broker", &uri, "--amqp", &world.broker.amqp, "--username", &reader];
     let (code, _, err) = inspect(&world, &user, &[]).await;
     assert_eq!(code, 1);
     assert!(err.contains("use --password-file, or set REDRIVE_BROKER_PASSWORD"), "{err}");

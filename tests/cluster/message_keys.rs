@@ -47,7 +47,7 @@ async fn requester_and_approver_see_the_key_and_the_resource_does_not_hold_it() 
 
     world.replay("all", json!({"requestedBy": "ann"})).await;
     world.until_phase("all", "AwaitingApproval").await;
-    let approval = redrive(&world, "approve all --max-messages 1 --yes").await;
+    let approval = redrive(&world, "approve all --limit 1 --yes").await;
     assert!(lists_only_the_order(&approval), "{approval}");
     let replay = world.until_replay("all", "it has ended", |replay| replay.summary().is_some()).await;
     assert!(!json!(replay).to_string().contains(&ORDER.to_string()));

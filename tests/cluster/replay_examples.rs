@@ -198,8 +198,7 @@ async fn approval_example_waits_for_approval_above_the_budget() {
     let waiting = world.until_phase("orders-after-fix", "AwaitingApproval").await;
     assert_eq!(waiting.status.unwrap().plan.unwrap().matching, 55);
     world.until_messages(&[(DLQ, 57), (SOURCE, 0)]).await;
-    let said =
-        redrive(&world, &["approve", "orders-after-fix", "--max-messages", "500", "--watch", "--yes"]).await;
+    let said = redrive(&world, &["approve", "orders-after-fix", "--limit", "500", "--watch", "--yes"]).await;
     assert!(said.contains("Moved         55\n"), "{said}");
     assert_eq!(application.took(55).await, Vec::from_iter(letters));
     world.until_messages(&[(DLQ, 2), (SOURCE, 0)]).await;

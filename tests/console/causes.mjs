@@ -44,9 +44,6 @@ async function followMessageLinks(page, queue) {
   await see(page, "compressed with gzip");
   assert.match(await page.innerText(".trace"), /^41 earlier lines\s+Caused by: java.net.ConnectException/);
   assert.equal(await link(page, "Open the trace").getAttribute("href"), `https://traces.example.com/${TRACE_ID}`);
-  const message = page.url();
-  await page.goto(`${queue}/messages/1/0?fingerprint=${message.split("/").pop()}`);
-  assert.equal(page.url(), message);
   await page.goto(`${queue}/messages/${"b".repeat(16)}`);
   await see(page, "The last read did not find this message");
 }

@@ -24,7 +24,7 @@ pub(crate) fn redrive(arguments: &[&str]) -> Ended {
 }
 
 pub(crate) fn plan(input: impl AsRef<[u8]>) -> Ended {
-    redrive_with(&["plan", "-f", "-"], input.as_ref(), &[])
+    redrive_with(&["diff", "-f", "-"], input.as_ref(), &[])
 }
 
 /// Compares with a file below `tests/golden/cli`, or writes it.
@@ -49,7 +49,7 @@ pub(crate) fn assert_golden(name: &str, found: &str) {
 #[case("recovery")]
 #[case("sqs")]
 fn an_example_is_planned_offline(#[case] example: &str) {
-    let ended = redrive(&["plan", "-f", &format!("examples/{example}.yaml")]);
+    let ended = redrive(&["diff", "-f", &format!("examples/{example}.yaml")]);
     assert_eq!((ended.code, ended.err.as_str()), (0, ""));
     assert_golden(&format!("{example}.txt"), &ended.out);
 }
@@ -87,7 +87,7 @@ fn every_pipeline_example_has_a_test_case() {
 
 #[test]
 fn plan_for_rabbitmq_4_0_has_its_own_delivery_limit_and_warnings() {
-    let ended = redrive_with(&["plan", "-f", "-", "--rabbitmq", "4.0"], with("").as_bytes(), &[]);
+    let ended = redrive_with(&["diff", "-f", "-", "--rabbitmq", "4.0"], with("").as_bytes(), &[]);
     assert_eq!(ended.code, 0);
     assert!(!ended.out.contains("~ policy"), "20 is the broker's default: {}", ended.out);
     assert!(ended.out.contains("Delivery limit: 20 crashes or requeues for each attempt in q."));
@@ -108,7 +108,7 @@ fn plan_for_rabbitmq_4_0_has_its_own_delivery_limit_and_warnings() {
      deadLetter.ownership External"
 )]
 fn unsupported_broker_version_is_an_error(#[case] file: &str, #[case] version: &str, #[case] why: &str) {
-    let ended = redrive(&["plan", "-f", file, "--rabbitmq", version]);
+    let ended = redrive(&["diff", "-f", file, "--rabbitmq", version]);
     assert_eq!((ended.code, ended.err), (1, format!("error: {why}\n")));
 }
 
@@ -126,7 +126,7 @@ fn plan_reports_that_there_are_no_retry_queues() {
 #[test]
 fn capacity_is_estimated() {
     let ended = redrive(&[
-        "plan",
+        "diff",
         "-f",
         "examples/rabbitkit.yaml",
         "-f",
@@ -152,7 +152,7 @@ fn capacity_is_estimated() {
 #[test]
 fn json_has_a_version_and_all_parts() {
     let ended = redrive(&[
-        "plan",
+        "diff",
         "-o",
         "json",
         "-f",
@@ -174,7 +174,7 @@ fn json_has_a_version_and_all_parts() {
 
 #[test]
 fn errors_are_part_of_the_json() {
-    let ended = redrive(&["plan", "-o", "json", "-f", "nowhere.yaml"]);
+    let ended = redrive(&["diff", "-o", "json", "-f", "nowhere.yaml"]);
     let report: Value = serde_json::from_str(&ended.out).unwrap();
     assert_eq!((ended.code, ended.err.as_str()), (1, ""));
     assert_eq!(report["errors"], serde_json::json!([{"file": "nowhere.yaml", "message": "does not exist"}]));
@@ -182,12 +182,12 @@ fn errors_are_part_of_the_json() {
 
 #[test]
 fn other_kinds_are_named_and_skipped() {
-    let ended = redrive(&["plan", "-f", "examples/replay-dry-run.yaml", "-f", "examples/none.yaml"]);
+    let ended = redrive(&["diff", "-f", "examples/replay-dry-run.yaml", "-f", "examples/none.yaml"]);
     assert_eq!(ended.code, 0);
     assert!(ended.out.starts_with(
         "skipped: examples/replay-dry-run.yaml, document 1: DlqReplay orders-look is not a RetryPipeline\n\ndefault/audit-trail"
     ));
-    let ended = redrive(&["plan", "-f", "examples/replay-dry-run.yaml"]);
+    let ended = redrive(&["diff", "-f", "examples/replay-dry-run.yaml"]);
     assert_eq!((ended.code, ended.err.as_str()), (1, "error: no file contains a RetryPipeline\n"));
 }
 
@@ -217,17 +217,17 @@ fn two_pipelines_can_not_declare_the_same_queue() {
 }
 
 #[rstest]
-#[case(&["plan"], "--file <FILE>")]
-#[case(&["plan", "-f", "x", "--rabbitmq", "four"], "\"four\" is not a version: write 4.3 or 4.3.6")]
-#[case(&["plan", "-f", "x", "--capacity"], "--rate <N/s>")]
-#[case(&["plan", "-f", "x", "--rate", "5/s"], "--capacity")]
-#[case(&["plan", "-f", "x", "--capacity", "--rate", "x", "--message-size", "1"], "\"x\" is not a rate")]
-#[case(&["plan", "-f", "x", "--broker", "http://u:p@h", "--rabbitmq", "4.3"], "cannot be used with")]
-#[case(&["plan", "-f", "x", "--broker", "http://host"], "--broker names no user")]
-#[case(&["plan", "-f", "x", "--broker", "http://user@host"], "REDRIVE_BROKER_PASSWORD")]
-#[case(&["plan", "-f", "x", "--broker", "amqp://u:p@host:5673"], "--broker is an AMQP address")]
-#[case(&["plan", "-f", "x", "--broker", "http://u:p@host", "--ca", "nowhere.pem"], "--ca nowhere.pem can't be read")]
-#[case(&["plan", "-f", "x", "--broker", "https://u:p@host", "--ca", "Cargo.toml"], "--ca contains no certificate")]
+#[case(&["diff"], "--file <FILE>")]
+#[case(&["diff", "-f", "x", "--rabbitmq", "four"], "\"four\" is not a version: write 4.3 or 4.3.6")]
+#[case(&["diff", "-f", "x", "--capacity"], "--rate <N/s>")]
+#[case(&["diff", "-f", "x", "--rate", "5/s"], "--capacity")]
+#[case(&["diff", "-f", "x", "--capacity", "--rate", "x", "--message-size", "1"], "\"x\" is not a rate")]
+#[case(&["diff", "-f", "x", "--broker", "http://u:p@h", "--rabbitmq", "4.3"], "cannot be used with")]
+#[case(&["diff", "-f", "x", "--broker", "http://host"], "--broker names no user")]
+#[case(&["diff", "-f", "x", "--broker", "http://user@host"], "REDRIVE_BROKER_PASSWORD")]
+#[case(&["diff", "-f", "x", "--broker", "amqp://u:p@host:5673"], "--broker is an AMQP address")]
+#[case(&["diff", "-f", "x", "--broker", "http://u:p@host", "--ca", "nowhere.pem"], "--ca nowhere.pem can't be read")]
+#[case(&["diff", "-f", "x", "--broker", "https://u:p@host", "--ca", "Cargo.toml"], "--ca contains no certificate")]
 #[case(&["controller", "--poll-interval", "10ms"], "too short")]
 #[case(&["controller", "--release-after", "soon"], "\"soon\" is not a duration")]
 #[case(&["controller", "--stuck-after", "soon"], "\"soon\" is not a duration")]
@@ -237,7 +237,14 @@ fn two_pipelines_can_not_declare_the_same_queue() {
 #[case(&["inspect", "orders.dead", "--vhost", "shop"], "write --queue orders.dead")]
 #[case(&["status", "--vhost", "shop"], "--vhost needs --broker")]
 #[case(&["status", "--broker", "http://u:p@host", "-n", "shop"], "remove -n")]
-#[case(&["pause"], "Usage: redrive suspend")]
+#[case(&["pause", "fix"], "a similar subcommand exists: 'suspend'")]
+#[case(&["plan", "-f", "x"], "a similar subcommand exists: 'diff'")]
+#[case(&["-n", "shop", "approve", "fix", "--max-messages=5"], "a similar argument exists: '--limit'")]
+#[case(&["import", "--dead-letter-queue", "a=b"], "a similar argument exists: '--dlq'")]
+#[case(&["crds", "--output", "x"], "a similar argument exists: '--dir'")]
+#[case(&["inspect", "--broker-uri=http://u:p@host"], "a similar argument exists: '--broker'")]
+#[case(&["inspect", "--amqp-uri", "x"], "a similar argument exists: '--amqp'")]
+#[case(&["export", "--ledger", "x"], "a similar argument exists: '--ledger-file'")]
 #[case(&["launch"], "unrecognized subcommand")]
 fn invalid_arguments_exit_with_1_and_name_the_fix(#[case] arguments: &[&str], #[case] wanted: &str) {
     let ended = redrive(arguments);
@@ -326,7 +333,7 @@ fn a_plan_explains_the_recovery_rule(#[case] more: &str, #[case] wanted: &str) {
         "{{apiVersion: redrive.dev/v1alpha1, kind: RetryPipeline, metadata: {{name: p}}, spec: {{broker: {{secretRef: \
          {{name: s}}}}, source: {{queue: {{name: q}}}}, {more}}}}}"
     );
-    let output = crate::command::feed(&mut crate::command::redrive(&["plan", "-f", "-"]), manifest);
+    let output = crate::command::feed(&mut crate::command::redrive(&["diff", "-f", "-"]), manifest);
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(wanted), "{text}");
 }

@@ -91,7 +91,7 @@ fn first_log_line(arguments: &[&str]) -> String {
 
 #[test]
 fn help_errors_and_logs_have_no_colour_codes_in_a_pipe() {
-    let error = redrive_with(&["plan", "--unknown"], b"", &[]).err;
+    let error = redrive_with(&["diff", "--unknown"], b"", &[]).err;
     for (text, word) in [(help(&[]), "Usage:"), (error, "error:"), (first_log_line(&["controller"]), "INFO")]
     {
         assert!(text.contains(word) && !text.contains('\u{1b}'), "{text:?}");

@@ -36,7 +36,7 @@ fn a_manifest_without_a_namespace_takes_that_of_the_context_or_of_the_flag() {
         .unwrap();
     let variables = [("KUBECONFIG", kubeconfig.to_str().unwrap())];
     let plan = |arguments: &[&str], input: &str| {
-        redrive_with(&[&["plan", "-f", "-"], arguments].concat(), input.as_bytes(), &variables)
+        redrive_with(&[&["diff", "-f", "-"], arguments].concat(), input.as_bytes(), &variables)
     };
     let manifest = with("");
     assert!(plan(&[], &manifest).out.contains("shop/a"));
@@ -97,7 +97,7 @@ fn directory_argument_reads_only_its_own_manifest_files() {
     for (file, name) in [("a.yaml", "a"), ("b.YML", "b"), ("notes.txt", "c"), ("below/d.yaml", "d")] {
         fs::write(folder.join(file), pipeline(name)).unwrap();
     }
-    let ended = redrive(&["plan", "-o", "json", "-f", folder.to_str().unwrap()]);
+    let ended = redrive(&["diff", "-o", "json", "-f", folder.to_str().unwrap()]);
     fs::remove_dir_all(&folder).unwrap();
     let report: serde_json::Value = serde_json::from_str(&ended.out).unwrap();
     let names = report["pipelines"].as_array().unwrap().iter().map(|one| one["name"].as_str().unwrap());
@@ -106,7 +106,7 @@ fn directory_argument_reads_only_its_own_manifest_files() {
 
 #[test]
 fn missing_file_and_directory_without_manifests_are_reported() {
-    let ended = redrive(&["plan", "-f", "nowhere.yaml", "-f", "src"]);
+    let ended = redrive(&["diff", "-f", "nowhere.yaml", "-f", "src"]);
     let errors = "error: nowhere.yaml: does not exist\nerror: src: contains no file that ends with .yaml, .yml or .json\n";
     assert_eq!(ended.err, errors);
 }
@@ -212,8 +212,8 @@ fn subdirectories_are_read_on_request() {
     let folder = format!("{}/recursive-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
     fs::create_dir_all(format!("{folder}/shop")).unwrap();
     fs::write(format!("{folder}/shop/a.yaml"), with("")).unwrap();
-    assert!(redrive_with(&["plan", "-f", &folder], b"", &[]).err.contains("contains no file"));
-    assert!(redrive_with(&["plan", "-R", "--filename", &folder], b"", &[]).out.contains("default/a"));
+    assert!(redrive_with(&["diff", "-f", &folder], b"", &[]).err.contains("contains no file"));
+    assert!(redrive_with(&["diff", "-R", "--filename", &folder], b"", &[]).out.contains("default/a"));
     fs::remove_dir_all(folder).unwrap();
 }
 

@@ -15,7 +15,7 @@ fn run(command: &str, manifest: &str) -> Ended {
 }
 
 fn planned_topics(manifest: &str) -> Vec<Value> {
-    let ended = run("plan", manifest);
+    let ended = run("diff", manifest);
     assert_eq!(ended.code, 0, "{}", ended.err);
     serde_yaml::Deserializer::from_str(&ended.out)
         .map(|document| Value::deserialize(document).unwrap())
@@ -29,7 +29,7 @@ fn plan_prints_the_dead_letter_topic_and_the_ledger_as_manifests() {
     assert_eq!(names, ["payments-dlt", "payments-dlt.redrive"]);
     assert_eq!(topics[1]["spec"]["partitions"], 1);
     assert_eq!(topics[1]["spec"]["config"]["cleanup.policy"], "compact");
-    let report: Value = serde_json::from_str(&run("plan -o json", EXAMPLE).out).unwrap();
+    let report: Value = serde_json::from_str(&run("diff -o json", EXAMPLE).out).unwrap();
     assert_eq!(report["kafkaPipelines"][0]["manifests"], json!(topics));
 }
 
@@ -44,9 +44,9 @@ fn topic_whose_name_kubernetes_refuses_gets_another_resource_name() {
 #[case("apply")]
 #[case("delete")]
 #[case("client --for pika")]
-#[case("plan -o definitions")]
-#[case("plan -o asyncapi")]
-#[case("plan --capacity --rate 5/s --message-size 1KiB")]
+#[case("diff -o definitions")]
+#[case("diff -o asyncapi")]
+#[case("diff --capacity --rate 5/s --message-size 1KiB")]
 fn command_for_rabbitmq_refuses_the_pipeline(#[case] command: &str) {
     for (manifest, expected) in [(EXAMPLE, "is on Kafka"), (SQS_EXAMPLE, "is on SQS")] {
         let ended = run(command, manifest);

@@ -100,7 +100,7 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 #[case::edited_discard(&["replay", "orders", "--dry-run", "--remove-header", "a", "--to", "discard"], "can't be edited")]
 #[case::edited_batch(&["replay", "--all", "--dry-run", "--remove-header", "a"], "cannot be used with")]
 #[case::kubeconfig(&["approve", "orders-1", "--kubeconfig", "nowhere"], "nowhere")]
-#[case::most(&["approve", "orders-1", "--max-messages", "0"], "0 is not in 1..")]
+#[case::most(&["approve", "orders-1", "--limit", "0"], "0 is not in 1..")]
 fn a_flag_that_can_not_be_used_is_explained(#[case] arguments: &[&str], #[case] why: &str) {
     let ended = redrive(arguments);
     assert_eq!((ended.code, ended.out.as_str()), (1, ""));

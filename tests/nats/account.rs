@@ -69,7 +69,7 @@ async fn many_pipelines_leave_most_of_the_storage_to_the_application(#[case] con
 #[tokio::test(flavor = "multi_thread")]
 async fn plan_and_apply_print_what_they_reserve() {
     let orders = with_limits("max_file: 321MB").await;
-    let plan = ["plan", "-f", orders.manifest(json!({})), "--broker", &orders.nats.url()];
+    let plan = ["diff", "-f", orders.manifest(json!({})), "--broker", &orders.nats.url()];
     let dlq = format!("create stream {DLQ}: 16.0 MiB");
 
     Printed::of(&mut orders.redrive(&plan)).has(&dlq).has("Would reserve up to 26.0 MiB");

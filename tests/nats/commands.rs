@@ -71,18 +71,18 @@ async fn plan_shows_what_apply_creates_and_repairs() {
     let orders = without_dlq().await;
     let file = orders.manifest(json!({}));
     let with_file = |command: &str| run(&orders, &format!("{command} -f {file}"));
-    Printed::of(&mut orders.redrive(&["plan", "-f", file])).succeeds().has(DLQ_STREAM);
+    Printed::of(&mut orders.redrive(&["diff", "-f", file])).succeeds().has(DLQ_STREAM);
     Printed::of(&mut orders.redrive(&["apply", "-f", file])).fails().has("--broker nats://");
-    assert_eq!(with_file("plan").has(&format!("create stream {DLQ_STREAM}")).code, 2);
+    assert_eq!(with_file("diff").has(&format!("create stream {DLQ_STREAM}")).code, 2);
     assert_eq!(orders.nats.stream_names().await, [STREAM]);
     with_file("apply").succeeds().has("applied");
     with_file("apply").succeeds().has("unchanged");
 
     orders.nats.update_stream(DLQ_STREAM, json!({"discard": "old"})).await;
-    assert_eq!(with_file("plan").has("(discard)").code, 2);
+    assert_eq!(with_file("diff").has("(discard)").code, 2);
     with_file("apply").succeeds().has("(discard)");
-    assert_eq!(with_file("plan -o json").succeeds().json()["natsPipelines"][0]["changes"], json!([]));
-    for command in ["plan --cluster-id other", "apply -n other", "delete -n other"] {
+    assert_eq!(with_file("diff -o json").succeeds().json()["natsPipelines"][0]["changes"], json!([]));
+    for command in ["diff --cluster-id other", "apply -n other", "delete -n other"] {
         assert_eq!(with_file(command).has("redrive-apply/").code, 1);
     }
 }

@@ -41,7 +41,7 @@ pub(in crate::cli) struct KafkaArguments {
 
     /// Also list the replayed and discarded records in this file. If you may not create or write the ledger topic, only
     /// the file has them, and other users can repeat your replay.
-    #[arg(long = "ledger-file", visible_alias = "ledger", value_name = "FILE", help_heading = HEADING)]
+    #[arg(long = "ledger-file", value_name = "FILE", help_heading = HEADING)]
     pub(in crate::cli) ledger: Option<PathBuf>,
     #[arg(skip)]
     url_in_file: OnceLock<Option<String>>,

@@ -1,7 +1,6 @@
 //! The page of one message: its retry history, its headers and its body.
 
 use axum::extract::{Path, Query, State};
-use axum::response::{IntoResponse, Redirect};
 use base64::Engine as _;
 use maud::{Markup, html};
 use redrive_replay::dead_letter::secrets::mask_secrets;
@@ -15,7 +14,6 @@ use super::layout::PageLayout;
 use super::parts::{counted, date, external_link, facts};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, stack_trace};
-use crate::actions::error::ActionError;
 use crate::actions::plan_listing::ListedMessage;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
@@ -63,22 +61,6 @@ pub(in crate::console) async fn show(
     let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &title, parents: &parents, has_history: console.has_cluster(), refresh }
         .render(&content))
-}
-
-/// Redirects the message URL of earlier releases, which has a scan id and a position, to the fingerprint URL.
-pub(in crate::console) async fn redirect_from_position(
-    State(console): ConsoleState,
-    Path((scope, name, scan, position)): Path<(String, String, i64, usize)>,
-    Query(filter): Query<MessageFilter>,
-) -> PageResult {
-    let queue = console.queue(scope, name, &filter).await?;
-    let scan = console.scans.last(&queue.source).filter(|last| last.id() == scan);
-    let listed = scan.and_then(|scan| Some(scan.progress().index.as_ref()?.rows.get(position)?.fingerprint));
-    let why = "the queue was read again since this link was made: search for the message";
-    let fingerprint =
-        listed.or(filter.fingerprint.parse().ok()).ok_or_else(|| ActionError::NotFound(why.to_owned()))?;
-    Ok(Redirect::to(&filter.cleared().address(&format!("{}/messages/{fingerprint}", queue.path)))
-        .into_response())
 }
 
 fn summary(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex, position: usize) -> Markup {

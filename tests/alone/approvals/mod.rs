@@ -68,7 +68,7 @@ async fn replay_runs_only_after_a_verified_approval_by_a_second_user() {
     }
     world.until_messages(&[(DLQ, 8), (SOURCE, 0)]).await;
 
-    let approved = approver.redrive(&["approve", "after", "--max-messages", "6", "--yes", "--watch"]);
+    let approved = approver.redrive(&["approve", "after", "--limit", "6", "--yes", "--watch"]);
     assert_eq!(approved.code, 0, "{approved:?}");
     let done = world.until_phase("after", "Completed").await;
     assert_eq!(done.spec.approval.as_ref().unwrap().approved_by, APPROVER);

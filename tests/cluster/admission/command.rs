@@ -145,7 +145,7 @@ async fn wait_and_watch_exit_with_the_replays_result() {
     assert!(out.ends_with("AwaitingApproval: another user looks at status.plan\n"), "{out}");
     assert!(!err.contains("AwaitingApproval"), "said once: {err}");
 
-    let watching = start(&approver, &["approve", "a", "--yes", "--watch", "--max-messages", "5"]);
+    let watching = start(&approver, &["approve", "a", "--yes", "--watch", "--limit", "5"]);
     until("the approval is there", async || {
         let stored = requester.edit("a", json!({})).await.unwrap();
         stored["spec"]["approval"]["maxMessages"] == 5
@@ -232,7 +232,7 @@ async fn approval_of_a_discard_without_a_prompt_names_the_deletion() {
     run(&requester, &["replay", "orders", "--name", "a", "--to", "discard", "--limit", "5", "-j", WHY]);
     let exact = json!({"plan": {"exact": {"messages": 7, "digest": "d"}}});
     operator.edit_status("a", merged(&planned(), &exact)).await.unwrap();
-    let (_, out, err) = run(&approver, &["approve", "a", "--yes", "--max-messages", "100"]);
+    let (_, out, err) = run(&approver, &["approve", "a", "--yes", "--limit", "100"]);
     assert!(out.ends_with(": Redrive will delete 5 messages permanently\n"), "{out}{err}");
     assert!(!out.contains("move") && !out.contains("replay"), "{out}");
     place.leave().await;

@@ -21,7 +21,7 @@ struct Setup {
     edit: Option<(&'static str, &'static str)>,
     work_queue: &'static str,
     dlq: &'static str,
-    /// Whether only the application knows its DLQ, so that `import` needs `--dead-letter-queue`.
+    /// Whether only the application knows its DLQ, so that `import` needs `--dlq`.
     needs_dlq_flag: bool,
     /// Whether it polls. A replay then needs `requireConsumers: false`, and does not count returned messages.
     polls: bool,
@@ -145,7 +145,7 @@ async fn until_failed(world: &World, app: &App, setup: Setup, rounds: usize) {
 
 /// Applies the pipeline that `redrive import` prints, and returns its name.
 async fn import(world: &World, setup: Setup) -> String {
-    let flag = format!("--dead-letter-queue={}={}", setup.work_queue, setup.dlq);
+    let flag = format!("--dlq={}={}", setup.work_queue, setup.dlq);
     let flags: &[&str] = if setup.needs_dlq_flag { &["--external", &flag] } else { &["--external"] };
     let (manifests, report, code) = run_import(world, flags).await;
     assert_eq!((code, manifests.len()), (Some(0), 1), "{manifests:#?}\n{report}");

@@ -8,7 +8,7 @@ use super::ROOT;
 use crate::support::command::{feed, redrive};
 
 fn document(arguments: &[&str], input: &str) -> Value {
-    let planned = feed(&mut redrive(&[&["plan", "-o", "asyncapi"], arguments].concat()), input);
+    let planned = feed(&mut redrive(&[&["diff", "-o", "asyncapi"], arguments].concat()), input);
     assert!(planned.status.success(), "{}", String::from_utf8_lossy(&planned.stderr));
     serde_json::from_slice(&planned.stdout).unwrap()
 }

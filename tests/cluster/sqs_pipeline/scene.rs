@@ -59,7 +59,7 @@ impl SqsScene {
     pub(crate) async fn start(&mut self, fields: Value) {
         let manifest = self.manifest("orders", fields);
         let planned: Ended =
-            feed(&mut redrive(&["plan", "-o", "json", "-f", "-"]), manifest.to_string()).into();
+            feed(&mut redrive(&["diff", "-o", "json", "-f", "-"]), manifest.to_string()).into();
         assert_eq!(planned.code, 0, "{}", planned.out);
         let report: Value = serde_json::from_str(&planned.out).unwrap();
         let mut allowed = Vec::new();

@@ -7,7 +7,7 @@ use crate::command::{Ended, feed};
 
 fn plan_on_terminal(arguments: &[&str]) -> String {
     let mut terminal = Command::new("python3");
-    terminal.args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])", env!("CARGO_BIN_EXE_redrive"), "plan"]);
+    terminal.args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])", env!("CARGO_BIN_EXE_redrive"), "diff"]);
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("REDRIVE_")) {
         terminal.env_remove(name);
     }
@@ -33,6 +33,6 @@ fn plan_on_a_terminal_fits_one_screen() {
 
 #[test]
 fn details_on_a_terminal_equal_the_output_in_a_pipe() {
-    let piped = redrive(&["plan", "-f", "examples/orders.yaml"]).out;
+    let piped = redrive(&["diff", "-f", "examples/orders.yaml"]).out;
     assert_eq!(plan_on_terminal(&["-f", "examples/orders.yaml", "--details"]), piped);
 }

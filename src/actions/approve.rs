@@ -2,11 +2,12 @@
 
 use kube::ResourceExt;
 use kube::api::Patch;
+use redrive_topology::finding::Severity;
 use serde_json::json;
 
 use super::cluster::{Connected, UNMAPPED_SUFFIX};
 use super::error::ActionError;
-use crate::resources::{Approval, DlqReplay, OidcAccount, ReplayPlan, Severity};
+use crate::resources::{Approval, DlqReplay, OidcAccount, ReplayPlan};
 
 /// The maximum number of attempts to write an approval while other writers change the replay.
 const MAX_ATTEMPTS: u32 = 5;

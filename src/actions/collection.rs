@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use redrive_replay::count::Count;
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use serde::Serialize;
+use redrive_topology::finding::{Finding, Severity};
+use redrive_topology::finding_code::FindingCode;
+use serde::{Serialize, Serializer};
+use serde_json::json;
 
 use super::retries::count_consumer_retries;
 use crate::brokers::interface::{Broker, BrokerError, CollectorCounts};
@@ -19,43 +21,42 @@ pub(crate) struct CollectionReport {
     missed: Option<u64>,
     gone: Option<u64>,
     uncopyable: Option<u64>,
-    pub(crate) notes: Vec<CollectionNote>,
+    #[serde(serialize_with = "serialize_notes")]
+    pub(crate) notes: Vec<Finding>,
     /// Whether no failed message waits for another delivery, or for the collector.
     #[serde(skip)]
     pub(crate) is_idle: bool,
 }
 
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct CollectionNote {
-    pub(crate) level: CollectionNoteLevel,
-    pub(crate) text: String,
-}
-
+/// The levels of notes in JSON output, in the order in which notes are listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) enum CollectionNoteLevel {
+pub(super) enum NoteLevel {
     Warning,
     Unknown,
     Info,
 }
 
-impl CollectionNote {
-    pub(crate) fn of_finding(finding: &PreflightFinding) -> Self {
-        let level = match finding.severity {
-            _ if finding.is_inconclusive() => CollectionNoteLevel::Unknown,
-            PreflightSeverity::Info => CollectionNoteLevel::Info,
-            PreflightSeverity::Warning | PreflightSeverity::Error => CollectionNoteLevel::Warning,
-        };
-        Self { level, text: finding.message.clone() }
+impl NoteLevel {
+    pub(super) fn of(note: &Finding) -> Self {
+        if note.is_problem() {
+            Self::Warning
+        } else if note.code.is_inconclusive() {
+            Self::Unknown
+        } else {
+            Self::Info
+        }
     }
+}
 
-    pub(crate) fn is_warning(&self) -> bool {
-        self.level == CollectionNoteLevel::Warning
-    }
+/// The JSON form of the notes on a collected queue.
+pub(crate) fn serialize_notes<S: Serializer>(notes: &[Finding], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer
+        .collect_seq(notes.iter().map(|note| json!({"level": NoteLevel::of(note), "text": note.message})))
+}
 
-    pub(crate) fn label(&self) -> &'static str {
-        if self.is_warning() { "Warning: " } else { "Note: " }
-    }
+pub(crate) fn note_label(note: &Finding) -> &'static str {
+    if note.is_problem() { "Warning: " } else { "Note: " }
 }
 
 impl CollectionReport {
@@ -77,23 +78,27 @@ impl CollectionReport {
             Err(error) => Self::unknown(&error.to_string()),
         };
         match findings {
-            Ok(findings) => report.notes.extend(findings.iter().map(CollectionNote::of_finding)),
-            Err(error) => report
-                .add(CollectionNoteLevel::Unknown, format!("what the stream can lose is unknown: {error}")),
+            Ok(findings) => report.notes.extend(findings),
+            Err(error) => {
+                report.warn(
+                    FindingCode::CollectionUnknown,
+                    format!("what the stream can lose is unknown: {error}"),
+                );
+            }
         }
         match obstacle {
-            Ok(Some(finding)) if report.notes.iter().all(|note| note.text != finding.message) => {
-                report.add(CollectionNoteLevel::Warning, finding.message);
+            Ok(Some(finding)) if report.notes.iter().all(|note| note.code != finding.code) => {
+                report.notes.push(finding);
             }
             Ok(_) => {}
             Err(error) => {
                 let is_broken = matches!(error, BrokerError::NotFound { .. });
-                let level =
-                    if is_broken { CollectionNoteLevel::Warning } else { CollectionNoteLevel::Unknown };
-                report.add(level, format!("new failures can be missing: {error}"));
+                let code =
+                    if is_broken { FindingCode::CollectorUnhealthy } else { FindingCode::CollectionUnknown };
+                report.warn(code, format!("new failures can be missing: {error}"));
             }
         }
-        report.notes.sort_by_key(|note| note.level);
+        report.notes.sort_by_key(NoteLevel::of);
         Some(report)
     }
 
@@ -112,7 +117,7 @@ impl CollectionReport {
         let mut report = Self { missed, gone, uncopyable, ..Self::default() };
         report.add_counts(
             counts.map(Option::unwrap_or_default),
-            CollectionNoteLevel::Warning,
+            Severity::Warning,
             &status.uncopyable_sequences,
         );
         if counts.contains(&None) {
@@ -126,15 +131,14 @@ impl CollectionReport {
         let [missed, gone, uncopyable] = counts.map(Count::complete);
         let mut report = Self { missed, gone, uncopyable, ..Self::default() };
         // A total never falls, so a lasting warning would make `redrive check` fail forever.
-        let level =
-            if all.has_recent_loss { CollectionNoteLevel::Warning } else { CollectionNoteLevel::Info };
-        report.add_counts(counts.map(Count::at_least), level, &all.uncopyable_sequences);
+        let severity = if all.has_recent_loss { Severity::Warning } else { Severity::Info };
+        report.add_counts(counts.map(Count::at_least), severity, &all.uncopyable_sequences);
         for why in BTreeSet::from_iter(counts.into_iter().filter_map(Count::gap)) {
             report.add_gap(why);
         }
         if all.waiting_advisories > 0 {
             let text = format!("up to {} not collected yet", failed_messages_are(all.waiting_advisories));
-            report.add(CollectionNoteLevel::Unknown, text);
+            report.warn(FindingCode::FailuresPending, text);
         }
         report
     }
@@ -142,7 +146,7 @@ impl CollectionReport {
     fn add_counts(
         &mut self,
         [missed, gone, uncopyable]: [u64; 3],
-        level_of_totals: CollectionNoteLevel,
+        severity_of_totals: Severity,
         sequences: &[impl ToString],
     ) {
         let latest = &sequences[sequences.len().saturating_sub(MAX_LISTED_SEQUENCES)..];
@@ -153,29 +157,26 @@ impl CollectionReport {
         let not_reported = "missed: still in the stream, but without an advisory. Such messages may have failed before \
             the pipeline existed. Find their sequences in the consumer's log, and follow docs/runbooks/dead-letters.md unless the DLQ has \
             them from before a restore";
+        let gone_state = "lost in total: deleted from the stream before the collector could make a copy";
         let groups = [
-            (
-                gone,
-                level_of_totals,
-                "lost in total: deleted from the stream before the collector could make a copy",
-            ),
-            (missed, CollectionNoteLevel::Warning, not_reported),
-            (uncopyable, level_of_totals, not_copied.as_str()),
+            (gone, severity_of_totals, FindingCode::FailuresGone, gone_state),
+            (missed, Severity::Warning, FindingCode::FailuresMissed, not_reported),
+            (uncopyable, severity_of_totals, FindingCode::FailuresUncopyable, not_copied.as_str()),
         ];
-        for (count, level, state) in groups.into_iter().filter(|(count, ..)| *count > 0) {
-            self.add(level, format!("{} {state}", failed_messages_are(count)));
+        for (count, severity, code, state) in groups.into_iter().filter(|(count, ..)| *count > 0) {
+            self.notes.push(Finding::new(severity, code, format!("{} {state}", failed_messages_are(count))));
         }
     }
 
     fn add_gap(&mut self, why: &str) {
-        self.add(
-            CollectionNoteLevel::Unknown,
+        self.warn(
+            FindingCode::FailuresUncounted,
             format!("the failures outside the DLQ can't all be counted: {why}"),
         );
     }
 
-    pub(super) fn add(&mut self, level: CollectionNoteLevel, text: String) {
-        self.notes.push(CollectionNote { level, text });
+    pub(super) fn warn(&mut self, code: FindingCode, message: String) {
+        self.notes.push(Finding::warning(code, message));
     }
 }
 
@@ -203,6 +204,6 @@ mod tests {
             waiting_since: None,
         });
         assert_eq!(report.notes.len(), 3);
-        assert_eq!(report.notes.iter().filter(|note| note.is_warning()).count(), warnings);
+        assert_eq!(report.notes.iter().filter(|note| note.is_problem()).count(), warnings);
     }
 }

@@ -81,8 +81,8 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
         chosen.report_omissions(&arguments.broker).await;
     }
     let collection = CollectionReport::read(&*chosen.broker.client(), &chosen.queue.name).await;
-    for note in collection.iter().flat_map(|report| &report.notes).filter(|note| note.is_warning()) {
-        eprintln!("warning: {}", clean(&note.text));
+    for note in collection.iter().flat_map(|report| &report.notes).filter(|note| note.is_problem()) {
+        eprintln!("warning: {}", clean(&note.message));
     }
     if summary.of_other_queues > 0 {
         eprintln!(

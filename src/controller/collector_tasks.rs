@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -70,7 +70,7 @@ impl CollectorTasks {
 
     fn spawn(&self, broker: Arc<dyn Broker>, queue: String) -> CollectorTask {
         let (sender, state) = watch::channel(CollectorTaskState::Starting);
-        let report = move |pass: Result<Option<PreflightFinding>, BrokerError>| {
+        let report = move |pass: Result<Option<Finding>, BrokerError>| {
             sender.send_replace(match pass {
                 Ok(None) => CollectorTaskState::Collecting,
                 Ok(Some(obstacle)) => CollectorTaskState::Failing(obstacle.message),

@@ -7,6 +7,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::PostParams;
 use redrive_testkit::full::full;
+use redrive_topology::finding_code::FindingCode;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
@@ -194,7 +195,8 @@ async fn replay_without_write_permission_on_its_exchange_reports_replaced_routin
     world.broker.fill(&world.vhost, DLQ, 3).await;
     world.replay("all", json!({})).await;
     let findings = world.until_phase("all", "Completed").await.status.unwrap().plan.unwrap().findings;
-    let finding = findings.iter().find(|finding| finding.check == "RoutingKeyReplaced").expect("a finding");
+    let finding =
+        findings.iter().find(|finding| finding.code == FindingCode::RoutingKeyReplaced).expect("a finding");
     let right = "write permission on the exchange \"orders.queue.return.replay\"";
     assert!(finding.message.contains(right), "{finding:?}");
     leave(world, &[&replayer]).await;

@@ -126,7 +126,7 @@ async fn replay(world: &World, name: &str, pipeline: &str, select: Value) {
 
 fn checks(replay: &DlqReplay) -> Vec<&str> {
     let findings = &replay.status.as_ref().unwrap().plan.as_ref().unwrap().findings;
-    findings.iter().map(|finding| finding.check.as_str()).collect()
+    findings.iter().map(|finding| finding.code.as_str()).collect()
 }
 
 #[rstest]

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::PostParams;
 use redrive::controller::AuditStream;
+use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 
 use crate::support::replays::{DLQ, SOURCE, text_of, verdict_of};
@@ -140,8 +141,8 @@ async fn messages_without_a_durable_record_are_counted_and_reported() {
     let status = replay.status.unwrap();
     let summary = status.summary.unwrap();
     assert_eq!((summary.audited, summary.unaudited), (None, Some(2)));
-    let checks: Vec<String> = status.plan.unwrap().findings.into_iter().map(|found| found.check).collect();
-    assert!(checks.contains(&"AuditStreamUnavailable".to_owned()), "{checks:?}");
+    let findings = status.plan.unwrap().findings;
+    assert!(findings.iter().any(|found| found.code == FindingCode::AuditStreamUnavailable), "{findings:?}");
     world.until_event("r", "messages have moved without a record in the audit stream").await;
     world.leave().await;
 }

@@ -16,7 +16,7 @@ async fn found(world: &World, name: &str, spec: Value, wanted: &[(&str, &str, &[
     let replay = world.until_phase(name, "Completed").await;
     let findings = replay.status.as_ref().unwrap().plan.as_ref().unwrap().findings.clone();
     for (check, severity, texts) in wanted {
-        let finding = findings.iter().find(|finding| finding.check == *check);
+        let finding = findings.iter().find(|finding| finding.code.as_str() == *check);
         let finding = finding.unwrap_or_else(|| panic!("{check} in {findings:?}"));
         assert_eq!(format!("{:?}", finding.severity), *severity);
         for text in *texts {

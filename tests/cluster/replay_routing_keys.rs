@@ -1,5 +1,6 @@
 //! Replayed messages arrive with the routing key that they were published with.
 
+use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 use serde_json::json;
 
@@ -91,7 +92,10 @@ async fn a_replayed_message_keeps_its_routing_key_however_often_it_fails() {
         world.replay(replay, json!({"guard": {"waitForReturns": "0s"}})).await;
         let ended = world.until_phase(replay, "Completed").await;
         let findings = ended.status.unwrap().plan.unwrap().findings;
-        assert!(!findings.iter().any(|finding| finding.check == "RoutingKeyReplaced"), "{findings:?}");
+        assert!(
+            !findings.iter().any(|finding| finding.code == FindingCode::RoutingKeyReplaced),
+            "{findings:?}"
+        );
         assert_eq!(take_keys(&world, SOURCE, KEYS.len(), "reject_requeue_false").await, KEYS);
         world.until_messages(&[(DLQ, 3)]).await;
     }

@@ -1,5 +1,6 @@
 //! The warning of a plan whose messages have just failed.
 
+use redrive_topology::finding_code::FindingCode;
 use serde_json::json;
 
 use super::harness::{BrokerFixture, MemoryFixture, TestReplay, orders};
@@ -11,7 +12,7 @@ async fn warning_gives_the_last_failure_and_allows_for_a_fix() {
 
     let findings = TestReplay::plan(&fixture, json!({})).await.plan.shown.findings;
 
-    let text = &findings.iter().find(|finding| finding.check == "StillFailing").unwrap().message;
+    let text = &findings.iter().find(|finding| finding.code == FindingCode::StillFailing).unwrap().message;
     assert!(text.starts_with("failed as recently as 20"), "{text}");
     assert!(text.ends_with("5 of the selected messages may fail again, unless the cause is fixed"), "{text}");
 }
@@ -25,5 +26,5 @@ async fn replay_that_keeps_its_originals_gets_the_warning_too() {
 
     let findings = TestReplay::plan_run(fixture.client(), run).await.unwrap().plan.shown.findings;
 
-    assert!(findings.iter().any(|finding| finding.check == "StillFailing"), "{findings:?}");
+    assert!(findings.iter().any(|finding| finding.code == FindingCode::StillFailing), "{findings:?}");
 }

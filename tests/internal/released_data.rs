@@ -13,7 +13,7 @@ use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::hash;
 use redrive_replay::plan::messages::PlannedMessages;
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 use serde::Serialize;
@@ -93,7 +93,7 @@ fn suspended_plan_keeps_its_settings_and_names_the_exported_messages(
 fn same_spec_findings_and_messages_give_the_released_plan_hash(
     #[case] folder: &str,
     #[case] pipeline: &str,
-    #[case] findings: Vec<PreflightFinding>,
+    #[case] findings: Vec<Finding>,
 ) {
     let pipeline: RetryPipeline = parse_whole(&read("7f8b5ca", folder, pipeline));
     let replay: DlqReplay = parse_whole(&read("7f8b5ca", folder, "planned-replay.yaml"));
@@ -104,12 +104,12 @@ fn same_spec_findings_and_messages_give_the_released_plan_hash(
     assert_eq!(hash::with_messages(&checked, &plan.exact.as_ref().unwrap().digest), plan.hash);
 }
 
-fn info(code: FindingCode) -> PreflightFinding {
-    PreflightFinding::info(code, String::new())
+fn info(code: FindingCode) -> Finding {
+    Finding::info(code, String::new())
 }
 
-fn warning(code: FindingCode) -> PreflightFinding {
-    PreflightFinding::warning(code, String::new())
+fn warning(code: FindingCode) -> Finding {
+    Finding::warning(code, String::new())
 }
 
 #[rstest]

@@ -15,13 +15,15 @@ use redrive_replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
 };
 use redrive_replay::plan::hash::hash;
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
+use redrive_replay::plan::preflight::RequestedRun;
 use redrive_replay::plan::{PlanInput, PlannedReplay};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, Criteria};
 use redrive_replay::settings::{
     FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
 };
+use redrive_topology::finding::{Finding, Severity};
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 use serde_json::{Value, json};
 
@@ -265,23 +267,19 @@ fn plan_is_refused_if_reading_would_lose_messages() {
     golden("refused", "exchange: {name: shop, routingKey: orders.created}", plan);
 }
 
-fn finding(severity: PreflightSeverity, check: &'static str, message: &str) -> PreflightFinding {
-    PreflightFinding { severity, check, message: message.into() }
-}
-
 fn routes(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
 /// A mutation of the inputs of a plan's hash.
-type Change = fn(&mut String, &mut RunPace, &mut RunGuard, &mut Vec<String>, &mut Vec<PreflightFinding>);
+type Change = fn(&mut String, &mut RunPace, &mut RunGuard, &mut Vec<String>, &mut Vec<Finding>);
 
 fn hash_after(change: Change) -> String {
     let (mut spec, mut pace, mut guard) = ("{\"a\":1}".to_owned(), pace(), guard());
     let mut routes = routes(&["a", "b"]);
     let mut findings = vec![
-        finding(PreflightSeverity::Warning, "TargetDropsHead", "5 messages"),
-        finding(PreflightSeverity::Info, "OriginEmpty", "nothing"),
+        Finding::warning(FindingCode::TargetDropsHead, "5 messages"),
+        Finding::info(FindingCode::OriginEmpty, "nothing"),
     ];
     change(&mut spec, &mut pace, &mut guard, &mut routes, &mut findings);
     hash(&spec, &pace, &guard, &routes, &findings)
@@ -311,7 +309,7 @@ fn plan_hash_covers_everything_that_the_approver_reviews() {
         |_, _, guard, _, _| guard.max_unroutable += 1,
         |_, _, _, routes, _| routes.push("c".into()),
         |_, _, _, _, findings| findings.truncate(1),
-        |_, _, _, _, findings| findings[0].severity = PreflightSeverity::Error,
+        |_, _, _, _, findings| findings[0].severity = Severity::Error,
     ];
     let hashes: BTreeSet<String> = changes.into_iter().map(hash_after).collect();
     assert_eq!(hashes.len(), changes.len(), "each change changes the hash");
@@ -325,7 +323,7 @@ fn plan_hash_ignores_order_and_the_text_and_count_of_findings() {
         |_, _, _, _, findings| findings.reverse(),
         |_, _, _, _, findings| findings[0].message = "6 messages".into(),
         |_, _, _, _, findings| {
-            let other = finding(PreflightSeverity::Warning, "TargetDropsHead", "of another queue");
+            let other = Finding::warning(FindingCode::TargetDropsHead, "of another queue");
             findings.push(other);
         },
     ];

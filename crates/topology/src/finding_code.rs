@@ -1,4 +1,4 @@
-//! The codes of all findings: of plans, of reads and of a pipeline's health.
+//! The codes of all findings: of plans, of reads, of a pipeline's health, and the notes of `redrive diff`.
 //!
 //! `make references` copies the doc comment of each code to `docs/reference/findings.md`. Write it for users, in one to
 //! three sentences: what was found, why it matters, and what to do.
@@ -8,7 +8,7 @@ use std::fmt;
 use crate::documented_names::documented_names;
 
 documented_names! {
-    /// What a finding is about. Statuses and plan hashes contain the name of the variant, so it never changes.
+    /// What a finding is about. Statuses, plan hashes and JSON output contain its name, so the name never changes.
     enum FindingCode;
 
     "The queue that is read" {
@@ -21,6 +21,9 @@ documented_names! {
         /// RabbitMQ routes the same dead letters to this queue and to other queues. Replaying every copy would deliver
         /// a message several times, so replay from only one of the queues.
         CopiesElsewhere,
+        /// The settings of a pipeline's dead-letter queue, quarantine queue or parking lot make a read unsafe, so its
+        /// messages can't be inspected or replayed. Change the setting that the finding names.
+        DeadLettersUnreadable,
         /// The RabbitMQ queue is auto-delete, so the end of a read would delete the queue with its messages. Route new
         /// dead letters to a durable queue, and then move the existing messages there with a shovel.
         OriginAutoDelete,
@@ -589,6 +592,12 @@ documented_names! {
         /// Redrive can't tell whether `keepTerminated` has a copy of every message in the consumer's backlog. Check
         /// that Redrive's NATS user can read both streams that the finding names.
         BacklogUnknown,
+        /// Redrive could not collect the latest failures or read the settings of their stream, so the dead-letter queue
+        /// may lack some. Fix the error that the finding quotes.
+        CollectionUnknown,
+        /// Redrive's streams are missing, or a condition of the pipeline reports a problem with them or with the
+        /// application's stream. Apply the remedy that the finding names.
+        CollectorUnhealthy,
         /// The dead-letter stream's settings were changed so that it could lose messages, and Redrive has stopped
         /// collecting failures. Apply the pipeline again to restore the settings.
         DeadLetterQueueDrift,
@@ -596,6 +605,21 @@ documented_names! {
         /// `keepTerminated`, where they can expire. Replay or discard dead letters, or raise the limits of the stream
         /// or the account.
         DeadLetterQueueFull,
+        /// Failed messages were deleted from the application's stream before Redrive could copy them, and are lost.
+        /// Apply the remedies of the other findings about that stream.
+        FailuresGone,
+        /// Messages have used up their deliveries and are still in the application's stream, but Redrive got no advisory
+        /// for them. Find their sequences in the consumer's log.
+        FailuresMissed,
+        /// NATS has reported failures that are not in the dead-letter queue yet. If their number does not fall, check
+        /// that the operator runs.
+        FailuresPending,
+        /// Failed messages are too large for the dead-letter stream or have invalid headers, and remain in the
+        /// application's stream. Read each with `nats stream get`.
+        FailuresUncopyable,
+        /// Redrive can't count all failures that are missing from the dead-letter queue. Remove the cause that the
+        /// finding names.
+        FailuresUncounted,
         /// One of Redrive's streams has a setting that NATS can't undo, such as `sealed` or memory storage. Export the
         /// dead letters, and delete that stream so that Redrive can create it again.
         ImmutableSetting,
@@ -649,6 +673,117 @@ documented_names! {
         /// plans report `TargetLimit` or `TargetDropsHead`.
         TargetFills,
     }
+
+    "Notes for consumers" {
+        /// Describes the arguments with which an application may declare the work queue. RabbitMQ refuses other
+        /// arguments with `PRECONDITION_FAILED`. Compare the note with your application's declaration.
+        QueueDeclaration = "declaration",
+        /// Shows the work queue's delivery limit, and how Redrive has calculated it. Check that the limit allows for
+        /// the crashes and requeues that you expect.
+        DeliveryLimit = "delivery-limit",
+        /// Describes how a consumer reports a failure in the pipeline's retry mode, and where the message goes next.
+        /// Check that your consumer does the same, or its messages may skip their retries.
+        FailureReport = "failure",
+        /// The retry mode is `Application` with jitter, so each delay has several retry queues. Your client must pick
+        /// one of them for each retry.
+        Jitter = "jitter",
+        /// The work queue has a single active consumer, but later messages still overtake a message that waits for its
+        /// retry. If you need strict order, don't use delayed retries.
+        RetryOrder = "order",
+        /// Describes how a consumer sends a message directly to the dead-letter queue. Use this for errors that no
+        /// retry can fix.
+        PermanentFailure = "permanent-failure",
+        /// A consumer's crash counts as a delivery of every message that the consumer has prefetched. Keep the prefetch
+        /// small, so that healthy messages don't reach the delivery limit.
+        Prefetch = "prefetch",
+        /// In quorum retry queues on RabbitMQ 4.0, messages with a high priority can starve those with a low priority.
+        /// Don't publish with priorities on that version.
+        Priorities = "priorities",
+        /// In the retry mode `Application`, the client decides where a replayed message goes if it fails again. A
+        /// replay with `onFailure: DeadLetter` only sets the header `x-redrive-on-failure`, so let your client read
+        /// that header.
+        ReplayedFailure = "replay",
+        /// Describes which requeues count towards the quorum queue's delivery limit. A requeued message returns without
+        /// a delay, so don't requeue failed messages.
+        Requeue = "requeue",
+    }
+
+    "Notes on queues and policies" {
+        /// The pipeline sets its limits and retention as queue arguments, which can't be changed without new queues.
+        /// Use policies if you expect to change these settings.
+        QueueArguments = "arguments",
+        /// Without `--broker`, the command assumes that the exchanges of your bindings exist. Add `--broker` to check
+        /// that.
+        ExchangesAssumed = "assumed",
+        /// Some queues are classic queues, which can lose a dead letter during a restart or while an exchange is
+        /// missing. Use quorum queues if you can't afford that.
+        AtMostOnce = "at-most-once",
+        /// A binding matches other messages than it seems to, such as a topic binding without a routing key. Correct
+        /// the entry of `source.bindings` as the warning describes.
+        BindingMismatch = "binding",
+        /// Shows the sum of all retry delays, and warns above 15 minutes, which is half of the recommended 30 minutes
+        /// for handling a message. If your messages must be handled sooner, shorten or remove delays.
+        Delays = "delays",
+        /// Your application declares the queue, and Redrive does not. As a warning, this topic reports that an existing
+        /// queue differs in type from the spec, is not durable, or is a dead-letter queue with priorities. Correct the
+        /// spec or the queue.
+        ExternalQueue = "external",
+        /// Another policy limits the length of one of the pipeline's queues. A full queue delays dead letters and
+        /// refuses publishers. Check that publishers use confirms, or exclude the queue from that policy.
+        ForeignLimit = "foreign-limit",
+        /// The dead-letter queue has no retention, length limit or recovery, so it grows until you replay or discard
+        /// messages. Monitor its depth.
+        DlqGrowth = "growth",
+        /// From RabbitMQ 4.3, classic queues don't support `source.queue.consumerTimeout`. Remove the field, or use a
+        /// quorum queue.
+        IneffectiveSetting = "ineffective",
+        /// The work queue or the dead-letter queue has a length limit, and refuses messages when it is full. A full
+        /// dead-letter queue stops all dead-lettering of the work queue, so alert at 80 % of its limit. Publishers to a
+        /// limited work queue must use confirms.
+        MaxLength = "max-length",
+        /// The work queue has a message TTL, so a message that waits too long goes to the dead-letter queue
+        /// unprocessed. Check that the TTL covers your longest backlog.
+        MessageTtl = "message-ttl",
+        /// The broker user may not read operator policies, so the command can't warn you of one that loses messages.
+        /// Repeat the command as a user who may read them.
+        OperatorPolicies = "operator-policies",
+        /// Redrive's policy overrides another policy on a queue, so the other policy's settings no longer apply. Set
+        /// those limits in the spec, or exclude the queue from the other policy.
+        OverriddenPolicy = "overridden-policy",
+        /// Jitter needs the plugin `rabbitmq_random_exchange`. Enable the plugin on every node before you apply the
+        /// pipeline.
+        JitterPlugin = "plugin",
+        /// Shows which dead letters go to a quarantine queue instead of the dead-letter queue. Watch that queue too.
+        Quarantine = "quarantine",
+        /// The pipeline's new queues would exceed the vhost's `max-queues`. Raise that limit, or use fewer delays.
+        QueueLimit = "queue-limit",
+        /// RabbitMQ deletes dead letters after `deadLetter.retention`, whether or not they were replayed. Choose a time
+        /// that is long enough for a fix, because a later change does not apply to messages that are already in the
+        /// queue.
+        Retention = "retention",
+    }
+
+    "Notes on the operator and recovery" {
+        /// Shows when the circuit breaker sends rejected messages directly to the dead-letter queue, or only reports an
+        /// outage. With the mode `ForceOpen`, messages are neither retried nor recovered, so change the mode when the
+        /// outage is over.
+        CircuitBreaker = "circuit-breaker",
+        /// With `driftPolicy: Report`, the operator reports later changes on the broker, but does not repair them.
+        /// Repair drift yourself, or set `driftPolicy: Correct`.
+        DriftPolicy = "drift-policy",
+        /// Shows the longest outage after which recovery still replays all dead letters. The note is a warning if an
+        /// age limit or the retention ends recovery before its last attempt. Raise the field that the warning names.
+        LongestOutage = "longest-outage",
+        /// Shows how fast and how often the operator replays dead letters automatically. Check that your consumers can
+        /// take that rate, and can handle a message repeatedly.
+        Recovery = "recovery",
+        /// The circuit breaker is open on the broker, so rejected messages skip the retry queues. The operator restores
+        /// the retries when the breaker closes.
+        RetriesPaused = "retries-paused",
+        /// The pipeline is suspended, so the operator changes nothing on the broker. Set `suspend` to false to apply
+        /// the spec.
+        Suspend = "suspend",
+    }
 }
 
 impl FindingCode {
@@ -657,10 +792,13 @@ impl FindingCode {
         matches!(
             self,
             Self::BacklogUnknown
+                | Self::CollectionUnknown
                 | Self::ConsumerGroupUnknown
                 | Self::ConsumersUnknown
                 | Self::DeadLetterTopicUnknown
                 | Self::DurabilityUnknown
+                | Self::FailuresPending
+                | Self::FailuresUncounted
                 | Self::FailuresUnknown
                 | Self::PartitionUnknown
                 | Self::RoutesUnknown
@@ -673,17 +811,5 @@ impl FindingCode {
 impl fmt::Display for FindingCode {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.pad(self.as_str())
-    }
-}
-
-impl PartialEq<FindingCode> for &str {
-    fn eq(&self, code: &FindingCode) -> bool {
-        *self == code.as_str()
-    }
-}
-
-impl PartialEq<FindingCode> for String {
-    fn eq(&self, code: &FindingCode) -> bool {
-        self == code.as_str()
     }
 }

@@ -5,24 +5,16 @@ use super::desired::Desired;
 use super::effective::{PolicyIndex, Subject, top_priority};
 use super::external;
 use super::model::{Arg, BindingSpec, Policy, Queue, QueueType};
-use super::note_topic::NoteTopic;
 use super::observed::{BrokerFacts, Observed};
 use super::ownership::is_policy_of;
 use super::policy_check::dangers;
 use super::spec::SettingsSpec;
 use super::validate::Pipeline;
 use super::versions::is_mirroring_key;
+use crate::finding::Finding;
+use crate::finding_code::FindingCode;
 
-/// One warning.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SpecWarning {
-    /// A stable identifier, for programs.
-    pub topic: &'static str,
-    /// What happens and what to write instead, without a final period.
-    pub text: String,
-}
-
-/// All warnings. Bindings to an exchange whose type is unknown get none.
+/// All warnings, without a final period. Bindings to an exchange whose type is unknown get none.
 #[must_use]
 pub fn warnings(
     pipeline: &Pipeline,
@@ -30,8 +22,8 @@ pub fn warnings(
     facts: &BrokerFacts,
     observed: &Observed,
     policies: &PolicyIndex,
-) -> Vec<SpecWarning> {
-    let warning = |topic: NoteTopic| move |text| SpecWarning { topic: topic.as_str(), text };
+) -> Vec<Finding> {
+    let warning = |code: FindingCode| move |message: String| Finding::warning(code, message);
     let bindings = pipeline.spec.source.bindings.iter().enumerate().filter_map(|(index, binding)| {
         let kind = exchange_type(pipeline, observed, &binding.exchange)?;
         let problem = binding_problem(binding, kind)?;
@@ -43,11 +35,11 @@ pub fn warnings(
     });
     let ineffective = ineffective_setting(pipeline, facts).map(str::to_owned);
     bindings
-        .map(warning(NoteTopic::Binding))
-        .chain(overridden.map(warning(NoteTopic::OverriddenPolicy)))
-        .chain(foreign_limit(pipeline, desired, observed, policies).map(warning(NoteTopic::ForeignLimit)))
-        .chain(external::warnings(pipeline, observed).into_iter().map(warning(NoteTopic::External)))
-        .chain(ineffective.map(warning(NoteTopic::Ineffective)))
+        .map(warning(FindingCode::BindingMismatch))
+        .chain(overridden.map(warning(FindingCode::OverriddenPolicy)))
+        .chain(foreign_limit(pipeline, desired, observed, policies).map(warning(FindingCode::ForeignLimit)))
+        .chain(external::warnings(pipeline, observed).into_iter().map(warning(FindingCode::ExternalQueue)))
+        .chain(ineffective.map(warning(FindingCode::IneffectiveSetting)))
         .collect()
 }
 

@@ -15,11 +15,12 @@ use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
 use redrive_replay::selection::parsed::{ParsedMessage, ParsedValues};
-use redrive_replay::selection::{CompiledSelection, SelectionAnswer, SelectionWarning, UnjudgedBy};
+use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use redrive_replay::settings::RunFence;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::unroutable::CurrentRoute;
@@ -33,9 +34,7 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::MessageVisitor;
 use crate::replay_worker::clock;
 use crate::resources::conditions::cut;
-use crate::resources::{
-    CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount,
-};
+use crate::resources::{CauseCount, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, VariantCount};
 
 /// The maximum number of work queues that a finding names.
 const MAX_NAMED_QUEUES: usize = 5;
@@ -101,13 +100,14 @@ impl AssignedMessages {
     }
 
     pub(super) fn fanout_finding(&self) -> Option<Finding> {
-        (!self.other_receivers.is_empty()).then(|| Finding {
-            severity: Severity::Warning,
-            check: FindingCode::TargetFanout.to_string(),
-            message: format!(
-                "the exchange also routes selected messages to {}",
-                list_names(&self.other_receivers)
-            ),
+        (!self.other_receivers.is_empty()).then(|| {
+            Finding::warning(
+                FindingCode::TargetFanout,
+                format!(
+                    "the exchange also routes selected messages to {}",
+                    list_names(&self.other_receivers)
+                ),
+            )
         })
     }
 
@@ -119,7 +119,7 @@ impl AssignedMessages {
             queue = words.queue,
             messages = words.messages
         );
-        Some(Finding { severity: Severity::Warning, check: FindingCode::QueueAssumed.to_string(), message })
+        Some(Finding::warning(FindingCode::QueueAssumed, message))
     }
 
     /// Names the queues in which the messages have failed, unless all have failed in `target`.
@@ -138,7 +138,7 @@ impl AssignedMessages {
             messages = words.messages
         );
         let severity = if queues.len() > 1 { Severity::Warning } else { Severity::Info };
-        Some(Finding { severity, check: FindingCode::WorkQueues.to_string(), message })
+        Some(Finding::new(severity, FindingCode::WorkQueues, message))
     }
 }
 
@@ -259,12 +259,7 @@ impl TargetAssignment {
     }
 
     pub(super) fn selection_findings(&self, words: BrokerWords) -> Vec<Finding> {
-        let to_finding = |SelectionWarning { check, message }| Finding {
-            severity: Severity::Warning,
-            check: check.to_string(),
-            message,
-        };
-        self.selection.warnings(words).into_iter().map(to_finding).collect()
+        self.selection.warnings(words)
     }
 
     fn may_exist(&self, queue: &String) -> bool {

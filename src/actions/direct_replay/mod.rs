@@ -26,6 +26,7 @@ use redrive_replay::cause::row::CauseRow;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
@@ -37,7 +38,7 @@ use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
 use crate::brokers::interface::{Broker, BrokerError, Capabilities, ScanError};
 use crate::replay_worker::plan::NewPlan;
-use crate::resources::{DlqReplay, InvalidRun, Severity};
+use crate::resources::{DlqReplay, InvalidRun};
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";
@@ -133,7 +134,7 @@ impl DirectReplay {
             let Some(plan) = part.replay.status.as_mut().and_then(|status| status.plan.as_mut()) else {
                 continue;
             };
-            plan.findings.retain(|finding| finding.check != FindingCode::DeadlineTooShort);
+            plan.findings.retain(|finding| finding.code != FindingCode::DeadlineTooShort);
             part.replay.spec.extend_deadline(plan.expected_duration.unwrap_or_default().to_std());
             part.run.limits.deadline = part.replay.spec.time_limit();
         }

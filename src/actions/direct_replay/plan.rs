@@ -9,12 +9,12 @@ use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::keys::SharedHistory;
 use redrive_replay::plan::messages::MAX_LOCAL_PLAN;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::{CompiledSelection, Criteria};
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::settings::{ReplayTarget, RunFence};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
@@ -38,7 +38,7 @@ use crate::replay_worker::plan::{
     seek_selection,
 };
 use crate::resources::{
-    DlqReplay, DlqReplaySpec, DlqReplayStatus, Finding, InvalidRun, ReplayPlan, ReplayTo, RunName,
+    DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayTo, RunName,
 };
 
 impl DirectReplay {
@@ -206,7 +206,7 @@ impl PartPlanner {
         // A part that waits for a consumer would delay the parts after it.
         parts.sort_by_key(|part| part.plan.shown.finding(FindingCode::TargetNoConsumers).is_some());
         match parts.first_mut().and_then(|part| part.replay.status.as_mut()?.plan.as_mut()) {
-            Some(plan) => plan.findings.extend(of_selection),
+            Some(plan) => plan.add_findings(of_selection),
             None => unplanned.of_selection.extend(of_selection.into_iter().map(|finding| finding.message)),
         }
         Ok(DirectReplay {
@@ -244,12 +244,11 @@ impl PartPlanner {
             && part.replay.finding(FindingCode::TargetMissing).is_some()
     }
 
-    /// The findings that the counter of a part can't make, because it does not know the other queues.
-    fn writer_findings(&self, target: &str, messages: &AssignedMessages) -> Vec<Finding> {
+    /// The finding that the counter of a part can't make, because it does not know the other queues.
+    fn writer_finding(&self, target: &str, messages: &AssignedMessages) -> Option<Finding> {
         let sources = self.surroundings.attribution.queue_routes().work_queues;
-        let unverified = unverified_target_finding(target, messages.unverified)
-            .filter(|_| sources.iter().all(|source| source != target));
-        unverified.iter().map(Finding::of).collect()
+        unverified_target_finding(target, messages.unverified)
+            .filter(|_| sources.iter().all(|source| source != target))
     }
 
     fn start_assignment(
@@ -352,7 +351,7 @@ impl PartPlanner {
             _ if self.spec.to() == (ReplayTo::WorkQueue {}) => messages.assumed_source_finding(target, words),
             _ => messages.work_queues_finding(target, words),
         };
-        let writers = self.writer_findings(target, &messages);
+        let writers = self.writer_finding(target, &messages);
         if messages.counter.groups.is_empty() {
             run.criteria.fingerprints = messages.fingerprints;
         } else {
@@ -365,9 +364,9 @@ impl PartPlanner {
         let plan = self.check_part(open, &run, lacks_exchange, counted, stop).await?;
         let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
         // The warnings about unplanned messages cover all parts.
-        shown.findings.retain(|finding| finding.check != FindingCode::ReadIncomplete);
-        shown.findings.extend(work_queues.into_iter().chain(writers));
-        for finding in shown.findings.iter_mut().filter(|finding| finding.check == FindingCode::TargetMissing)
+        shown.findings.retain(|finding| finding.code != FindingCode::ReadIncomplete);
+        shown.add_findings(work_queues.into_iter().chain(writers));
+        for finding in shown.findings.iter_mut().filter(|finding| finding.code == FindingCode::TargetMissing)
         {
             finding.message += &suggest_nearest(target, self.surroundings.other_queues.iter().cloned());
         }
@@ -400,10 +399,10 @@ impl PartPlanner {
     }
 }
 
-fn unverified_target_finding(target: &str, count: u64) -> Option<PreflightFinding> {
+fn unverified_target_finding(target: &str, count: u64) -> Option<Finding> {
     let message = format!(
         "some messages name {target:?} in their own body or attributes ({count} in all). Anyone who may send to this \
          queue can forge that: check that you expect this target"
     );
-    (count > 0).then(|| PreflightFinding::warning(FindingCode::TargetFromMessage, message))
+    (count > 0).then(|| Finding::warning(FindingCode::TargetFromMessage, message))
 }

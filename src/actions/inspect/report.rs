@@ -192,7 +192,9 @@ impl InspectReport {
             .chain(causes)
             .chain(&mut self.hidden_headers)
             .chain(&mut self.route_notes)
-            .chain(self.collection.iter_mut().flat_map(|report| &mut report.notes).map(|note| &mut note.text))
+            .chain(
+                self.collection.iter_mut().flat_map(|report| &mut report.notes).map(|note| &mut note.message),
+            )
             .chain(self.oldest.iter_mut().flat_map(MessageSample::strings_mut))
             .chain([&mut self.queue])
     }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 use tokio::sync::Semaphore;
 
@@ -10,7 +12,7 @@ use super::cache::{AnswerCache, OverviewAttempt};
 use super::full_name;
 use super::rows::{DeadLetterOverview, DroppingQueue, NO_ANSWER, PipelineRow};
 use super::watched_broker::{PARALLEL_REQUESTS, REQUEST_PAUSE, in_turn};
-use crate::actions::collection::{CollectionNote, CollectionNoteLevel, CollectionReport};
+use crate::actions::collection::{CollectionReport, NoteLevel};
 use crate::brokers::interface::Broker;
 use crate::resources::conditions::PipelineCondition;
 
@@ -50,7 +52,7 @@ impl PipelineRow {
         let kinds = [PipelineCondition::CollectorHealthy, PipelineCondition::DeadLetterQueueHealthy];
         for condition in &self.pipeline.status.as_ref()?.conditions {
             if condition.status == "False" && kinds.iter().any(|kind| kind.as_str() == condition.type_) {
-                report.add(CollectionNoteLevel::Warning, condition.message.clone());
+                report.warn(FindingCode::CollectorUnhealthy, condition.message.clone());
             }
         }
         Some(report)
@@ -59,27 +61,28 @@ impl PipelineRow {
 
 impl DeadLetterOverview {
     /// The notes of all rows, warnings first. Rows with the same note share it.
-    pub(crate) fn collection_notes(&self) -> Vec<CollectionNote> {
+    pub(crate) fn collection_notes(&self) -> Vec<Finding> {
         let pipelines =
             self.pipelines.iter().filter_map(|row| Some((full_name(&row.pipeline), row.collection()?)));
         let queues =
             self.queues.iter().filter_map(|row| Some((row.queue.name.clone(), row.collection.clone()?)));
-        let mut groups = BTreeMap::<_, Vec<String>>::new();
-        for DroppingQueue { vhost, name, cause } in &self.dropping_queues {
-            let text = format!("rejected and expired messages are lost, because {cause} (vhost {vhost:?})");
-            groups.entry((CollectionNoteLevel::Warning, text)).or_default().push(name.clone());
-        }
-        for (name, report) in pipelines.chain(queues) {
-            for note in report.notes {
-                groups.entry((note.level, note.text)).or_default().push(name.clone());
+        let dropping = self.dropping_queues.iter().map(|DroppingQueue { vhost, name, cause }| {
+            let message =
+                format!("rejected and expired messages are lost, because {cause} (vhost {vhost:?})");
+            (name.clone(), vec![Finding::warning(FindingCode::FailuresDropped, message)])
+        });
+        let collected = pipelines.chain(queues).map(|(name, report)| (name, report.notes));
+        let mut groups = BTreeMap::<_, (Finding, Vec<String>)>::new();
+        for (name, notes) in dropping.chain(collected) {
+            for note in notes {
+                let line = (NoteLevel::of(&note), note.message.clone());
+                groups.entry(line).or_insert((note, Vec::new())).1.push(name.clone());
             }
         }
-        groups
-            .into_iter()
-            .map(|((level, text), names)| CollectionNote {
-                level,
-                text: format!("{}: {text}", list_names(&names)),
-            })
-            .collect()
+        let with_names = |(note, names): (Finding, Vec<String>)| Finding {
+            message: format!("{}: {}", list_names(&names), note.message),
+            ..note
+        };
+        groups.into_values().map(with_names).collect()
     }
 }

@@ -2,7 +2,7 @@
 
 use futures::future::BoxFuture;
 use redrive_replay::count::Count;
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
 use crate::ops::term::Term;
@@ -34,7 +34,7 @@ pub(crate) trait DeadLetterCollector: Send + Sync {
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] if the streams are not declared.
-    fn collect<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>>;
+    fn collect<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Option<Finding>, BrokerError>>;
 
     /// Collects until the future is dropped, and retries after errors. Each pass reports a result like that of
     /// [`Self::collect`].
@@ -49,11 +49,10 @@ pub(crate) trait DeadLetterCollector: Send + Sync {
     fn counts<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<CollectorCounts, BrokerError>>;
 
     /// What the application's stream and consumer can lose, and how to prevent it. Needs no declared streams.
-    fn findings<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>>;
+    fn findings<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<Finding>, BrokerError>>;
 }
 
-pub(crate) type CollectorReport<'a> =
-    dyn Fn(Result<Option<PreflightFinding>, BrokerError>) + Send + Sync + 'a;
+pub(crate) type CollectorReport<'a> = dyn Fn(Result<Option<Finding>, BrokerError>) + Send + Sync + 'a;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CollectorSpec {
@@ -72,9 +71,9 @@ pub(crate) struct StreamComparison {
     pub(crate) streams: Vec<String>,
     pub(crate) changes: Vec<StreamChange>,
     /// Why the streams can't match the spec. The texts change only with the settings.
-    pub(crate) blockers: Vec<PreflightFinding>,
+    pub(crate) blockers: Vec<Finding>,
     /// As [`DeadLetterCollector::findings`], for this spec.
-    pub(crate) findings: Vec<PreflightFinding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

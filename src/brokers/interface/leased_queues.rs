@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use futures::future::BoxFuture;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
 
@@ -14,7 +14,7 @@ pub(crate) trait LeasedQueues: Send + Sync {
     fn check_queues<'a>(
         &'a self,
         names: &'a [String],
-    ) -> BoxFuture<'a, Result<Vec<(String, PreflightFinding)>, BrokerError>>;
+    ) -> BoxFuture<'a, Result<Vec<(String, Finding)>, BrokerError>>;
 
     /// The settings and counts of a queue with leased reads. `None` if there is no such queue.
     fn queue_settings<'a>(

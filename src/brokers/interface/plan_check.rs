@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use redrive_replay::exits::OutgoingMessages;
 use redrive_replay::plan::counts::SelectionCounts;
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
 
@@ -43,7 +43,7 @@ pub(crate) struct PlanFacts {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PlanFindings {
     /// An approval covers these: they are part of the plan's hash.
-    pub(crate) hashed: Vec<PreflightFinding>,
+    pub(crate) hashed: Vec<Finding>,
     /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
     pub(crate) originals_problem: Option<&'static str>,
     /// Why messages can't keep their routing key. It can pass, so the hash leaves it out.

@@ -1,7 +1,7 @@
 //! The stream that keeps the audit records of all replays.
 
 use futures::future::BoxFuture;
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 
 use super::error::{BrokerError, ErrorSource};
 
@@ -30,7 +30,7 @@ pub(crate) trait RecordStream: Send + Sync {
     }
 
     /// Whether the existing stream survives fewer failures than the dead letters on its broker.
-    fn compare_durability(&self) -> BoxFuture<'_, Result<Option<PreflightFinding>, RecordStreamError>> {
+    fn compare_durability(&self) -> BoxFuture<'_, Result<Option<Finding>, RecordStreamError>> {
         Box::pin(async { Ok(None) })
     }
 }

@@ -1,7 +1,7 @@
 //! The topics of a pipeline, on a broker that has topics instead of queues.
 
 use futures::future::BoxFuture;
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
 use super::ledger::{LedgerState, LoggedMessage, RecordedReopening, ReopenOutcome};
@@ -39,14 +39,14 @@ pub(crate) trait DeadLetterTopics: Send + Sync {
         &'a self,
         topic: &'a str,
         work_topic: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>>;
+    ) -> BoxFuture<'a, Result<Vec<Finding>, BrokerError>>;
 
     /// Whether an existing ledger survives fewer failures of brokers than its dead-letter topic.
     fn compare_durability<'a>(
         &'a self,
         ledger: &'a str,
         topic: &'a str,
-    ) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>>;
+    ) -> BoxFuture<'a, Result<Option<Finding>, BrokerError>>;
 
     /// The members of the groups that read a topic; `None` if the user may not see them.
     fn count_consumers<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Option<u64>, BrokerError>>;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::future::{BoxFuture, try_join_all};
 use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::{TopicDurability, TopicLookup};
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use tokio::sync::Mutex;
 
 use super::client::{Operation, RecordProducer};
@@ -123,7 +123,7 @@ impl RecordStream for AuditTopic {
         Box::pin(self.prepare())
     }
 
-    fn compare_durability(&self) -> BoxFuture<'_, Result<Option<PreflightFinding>, RecordStreamError>> {
+    fn compare_durability(&self) -> BoxFuture<'_, Result<Option<Finding>, RecordStreamError>> {
         Box::pin(async move {
             let own = self.cluster.client.read_durability(&self.name).await?;
             Ok(own.compare_with_all(&self.read_dead_letter_topics().await?))

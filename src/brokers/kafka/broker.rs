@@ -10,9 +10,9 @@ use redrive_replay::kafka::topic::{
     TopicLookup, check_dead_letter_topic, check_own_group, missing_topic_finding, unknown_expiry_finding,
     unreadable_topic_finding,
 };
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
+use redrive_topology::finding::Finding;
 
 use super::KafkaOptions;
 use super::audit_topic::AuditTopic;
@@ -84,7 +84,7 @@ impl Kafka {
         &self,
         name: &str,
         work_topic: Option<&str>,
-    ) -> Result<Vec<PreflightFinding>, BrokerError> {
+    ) -> Result<Vec<Finding>, BrokerError> {
         let topic = match self.cluster.find_topic(name).await? {
             TopicLookup::Found(topic) => topic,
             TopicLookup::Missing => return Ok(vec![missing_topic_finding(name)]),
@@ -292,7 +292,7 @@ impl DeadLetterTopics for Kafka {
         &'a self,
         topic: &'a str,
         work_topic: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>> {
+    ) -> BoxFuture<'a, Result<Vec<Finding>, BrokerError>> {
         Box::pin(self.check_dead_letter_topic(topic, work_topic))
     }
 
@@ -300,7 +300,7 @@ impl DeadLetterTopics for Kafka {
         &'a self,
         ledger: &'a str,
         topic: &'a str,
-    ) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>> {
+    ) -> BoxFuture<'a, Result<Option<Finding>, BrokerError>> {
         Box::pin(async move {
             let client = &self.cluster.client;
             Ok(client.read_durability(ledger).await?.compare(&client.read_durability(topic).await?))

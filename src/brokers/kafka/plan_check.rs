@@ -5,9 +5,9 @@ use std::sync::Arc;
 use redrive_replay::kafka::topic::{
     TargetRequest, TopicLookup, TopicTarget, missing_topic_finding, unreadable_topic_finding,
 };
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::NamedSetting;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::cluster_view::ClusterView;
@@ -28,9 +28,9 @@ impl KafkaPlanCheck {
         let mut check = Self::new(ready, unreadable);
         if !check.facts.is_refused {
             let ledger = cluster.dead_letter_topic(&settings.from).ledger_status().await?;
-            check.general.extend(
-                ledger.refusal().map(|why| PreflightFinding::error(FindingCode::LedgerUnusable, why)),
-            );
+            check
+                .general
+                .extend(ledger.refusal().map(|why| Finding::error(FindingCode::LedgerUnusable, why)));
         }
         let name = check_target_name(settings, "Kafka", "a topic");
         check.general.extend(name.or_else(|| check_ledger_target(cluster, settings)));
@@ -49,10 +49,7 @@ impl KafkaPlanCheck {
     }
 }
 
-async fn check_replayed_topic(
-    cluster: &ClusterView,
-    name: &str,
-) -> Result<Option<PreflightFinding>, BrokerError> {
+async fn check_replayed_topic(cluster: &ClusterView, name: &str) -> Result<Option<Finding>, BrokerError> {
     Ok(match cluster.find_topic(name).await? {
         TopicLookup::Found(topic) if topic.may_read => None,
         TopicLookup::Missing => Some(missing_topic_finding(name)),
@@ -60,9 +57,9 @@ async fn check_replayed_topic(
     })
 }
 
-fn check_ledger_target(cluster: &ClusterView, settings: &RunSettings) -> Option<PreflightFinding> {
+fn check_ledger_target(cluster: &ClusterView, settings: &RunSettings) -> Option<Finding> {
     let topic = settings.target.only_queue(&[]).filter(|topic| cluster.is_ledger(topic))?;
     let to = settings.names.full_name(NamedSetting::TO);
     let message = format!("Redrive keeps its own records in {topic:?}: correct {to}");
-    Some(PreflightFinding::error(FindingCode::TargetInternal, message))
+    Some(Finding::error(FindingCode::TargetInternal, message))
 }

@@ -8,9 +8,10 @@ use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::exits::OutgoingMessages;
 use redrive_replay::inspection::coverage::{OtherClients, ReadCounts, ReadCoverage};
 use redrive_replay::plan::counts::SelectionCounts;
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
+use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use super::records::MemoryLogs;
@@ -196,11 +197,7 @@ impl PlanCheck for MemoryPlanCheck {
         _: &'a OutgoingMessages,
     ) -> BoxFuture<'a, Result<PlanFindings, BrokerError>> {
         Box::pin(async move {
-            let missing = |message| PreflightFinding {
-                severity: PreflightSeverity::Error,
-                check: redrive_topology::finding_code::FindingCode::TargetMissing.as_str(),
-                message,
-            };
+            let missing = |message| Finding::error(FindingCode::TargetMissing, message);
             Ok(PlanFindings {
                 hashed: Vec::from_iter(self.refusal.clone().map(missing)),
                 ..PlanFindings::default()

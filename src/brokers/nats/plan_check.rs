@@ -2,9 +2,9 @@
 
 use redrive_replay::nats::format::{ConsumerInfo, StreamInfo, StreamRetention};
 use redrive_replay::nats::target::ConsumerRequest;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::NamedSetting;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::claim;
@@ -27,7 +27,7 @@ impl NatsPlanCheck {
         let Some(info) = origin.find().await? else {
             let message =
                 format!("the dead-letter queue {:?} does not exist: apply its pipeline", settings.from);
-            return Ok(Self::new(ready, Some(PreflightFinding::error(FindingCode::OriginMissing, message))));
+            return Ok(Self::new(ready, Some(Finding::error(FindingCode::OriginMissing, message))));
         };
         let mut check = Self::new(ready, None);
         if origin.consumer.is_none() {
@@ -46,7 +46,7 @@ impl NatsPlanCheck {
                     "the target must be a consumer of another stream: write queue:STREAM/CONSUMER in {to}"
                 ),
             };
-            check.general.push(PreflightFinding::error(FindingCode::TargetUnsupported, message));
+            check.general.push(Finding::error(FindingCode::TargetUnsupported, message));
             return Ok(check);
         };
         let reader = NatsTargetReader::new(&origin, name, settings.asked.allow_fanout);
@@ -64,13 +64,13 @@ impl NatsPlanCheck {
     }
 }
 
-fn check_application_stream(info: &StreamInfo, consumers: &[ConsumerInfo]) -> Option<PreflightFinding> {
+fn check_application_stream(info: &StreamInfo, consumers: &[ConsumerInfo]) -> Option<Finding> {
     let name = &info.config.name;
     if let Some(setting) = info.config.undeletable_setting() {
         let message = format!(
             "the stream {name:?} has the setting {setting}, so no message can leave it: replay from a stream that sources it"
         );
-        return Some(PreflightFinding::error(FindingCode::OriginUnsupported, message));
+        return Some(Finding::error(FindingCode::OriginUnsupported, message));
     }
     let limit =
         info.config.other.get("max_consumers").and_then(|limit| limit.as_u64()).filter(|limit| *limit > 0);
@@ -85,10 +85,10 @@ fn check_application_stream(info: &StreamInfo, consumers: &[ConsumerInfo]) -> Op
         let message = format!(
             "the stream {name:?} allows no further consumer, which a replay needs as its lock: {remedy}"
         );
-        return Some(PreflightFinding::error(FindingCode::OriginUnsupported, message));
+        return Some(Finding::error(FindingCode::OriginUnsupported, message));
     }
     let message = format!(
         "the stream {name:?} has consumers, which lose the messages that leave it: check that it has only dead letters"
     );
-    (!consumers.is_empty()).then(|| PreflightFinding::warning(FindingCode::OriginConsumers, message))
+    (!consumers.is_empty()).then(|| Finding::warning(FindingCode::OriginConsumers, message))
 }

@@ -5,23 +5,23 @@ use std::time::Duration;
 use futures::future::{BoxFuture, ready};
 use redrive_replay::exits::OutgoingMessages;
 use redrive_replay::plan::counts::SelectionCounts;
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::NamedSetting;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::watch::{PolledWatch, TargetReader};
 use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
 
-type OutgoingCheck = Box<dyn Fn(&OutgoingMessages) -> Vec<PreflightFinding> + Send + Sync>;
+type OutgoingCheck = Box<dyn Fn(&OutgoingMessages) -> Vec<Finding> + Send + Sync>;
 
 pub(in crate::brokers) struct PolledCheck<R: TargetReader> {
     pub(in crate::brokers) facts: PlanFacts,
     /// `None` for a discard that keeps no originals.
     pub(in crate::brokers) watch: Option<PolledWatch<R>>,
     /// The findings that don't depend on the messages.
-    pub(in crate::brokers) general: Vec<PreflightFinding>,
+    pub(in crate::brokers) general: Vec<Finding>,
     /// Makes the other findings. It gets no messages before the queue is read.
     pub(in crate::brokers) check_messages: OutgoingCheck,
     pub(in crate::brokers) leased_failure_time: Option<Duration>,
@@ -29,8 +29,8 @@ pub(in crate::brokers) struct PolledCheck<R: TargetReader> {
 
 impl<R: TargetReader> PolledCheck<R> {
     /// `origin` is a finding about the replayed queue. An error forbids its read.
-    pub(in crate::brokers) fn new(ready: Option<u64>, origin: Option<PreflightFinding>) -> Self {
-        let is_refused = origin.as_ref().is_some_and(is_error);
+    pub(in crate::brokers) fn new(ready: Option<u64>, origin: Option<Finding>) -> Self {
+        let is_refused = origin.as_ref().is_some_and(Finding::is_error);
         Self {
             facts: PlanFacts { ready, is_refused, ..PlanFacts::default() },
             watch: None,
@@ -42,13 +42,13 @@ impl<R: TargetReader> PolledCheck<R> {
 
     /// Why the run must not start.
     pub(in crate::brokers) fn refusal(&self) -> Option<String> {
-        let errors = self.list_findings(&OutgoingMessages::default()).into_iter().filter(is_error);
+        let errors = self.list_findings(&OutgoingMessages::default()).into_iter().filter(Finding::is_error);
         errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
     }
 
     pub(in crate::brokers) fn to_transfer_facts(&self, settings: &RunSettings) -> TransferFacts {
         let findings = self.list_findings(&OutgoingMessages::default());
-        let subject = findings.into_iter().find(|finding| finding.check == FindingCode::TargetSubject);
+        let subject = findings.into_iter().find(|finding| finding.code == FindingCode::TargetSubject);
         TransferFacts {
             subject_finding: subject.map(|finding| finding.message),
             refusal: self.refusal(),
@@ -64,7 +64,7 @@ impl<R: TargetReader> PolledCheck<R> {
         self.watch.as_ref()?.originals_problem()
     }
 
-    fn list_findings(&self, outgoing: &OutgoingMessages) -> Vec<PreflightFinding> {
+    fn list_findings(&self, outgoing: &OutgoingMessages) -> Vec<Finding> {
         self.general.iter().cloned().chain((self.check_messages)(outgoing)).collect()
     }
 }
@@ -91,26 +91,22 @@ impl<R: TargetReader> PlanCheck for PolledCheck<R> {
     }
 }
 
-fn is_error(finding: &PreflightFinding) -> bool {
-    finding.severity == PreflightSeverity::Error
-}
-
 /// `targets` names the objects that the `product` has instead of exchanges.
 pub(in crate::brokers) fn check_target_name(
     settings: &RunSettings,
     product: &str,
     targets: &str,
-) -> Option<PreflightFinding> {
+) -> Option<Finding> {
     let to = settings.names.full_name(NamedSetting::TO);
     match &settings.target {
         ReplayTarget::Queue(queue) if *queue == settings.from => {
             let message = format!("the target is {queue:?}, from which the replay reads: correct {to}");
-            Some(PreflightFinding::error(FindingCode::TargetIsOrigin, message))
+            Some(Finding::error(FindingCode::TargetIsOrigin, message))
         }
         ReplayTarget::Queue(_) | ReplayTarget::Discard => None,
         ReplayTarget::Exchange { .. } | ReplayTarget::Origin { .. } => {
             let message = format!("{product} has no exchanges: name {targets} in {to}");
-            Some(PreflightFinding::error(FindingCode::TargetMissing, message))
+            Some(Finding::error(FindingCode::TargetMissing, message))
         }
     }
 }

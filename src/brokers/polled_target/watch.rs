@@ -11,8 +11,8 @@ use redrive_replay::exits::{
 };
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::exit_findings::exit_findings;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use tokio::time::Instant;
 
@@ -115,7 +115,7 @@ impl<R: TargetReader> PolledWatch<R> {
         self.storage_problem(self.query.originals_queue.as_ref()?)
     }
 
-    pub(in crate::brokers) fn findings(&self) -> Vec<PreflightFinding> {
+    pub(in crate::brokers) fn findings(&self) -> Vec<Finding> {
         let exits = self.current();
         exit_findings(&exits, &exits.to_permit())
     }

@@ -5,11 +5,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use redrive_replay::sqs::format::function_name;
 use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
+use redrive_topology::finding::Finding;
 
 use super::client::SqsClient;
 use super::discovery::{check_queues, count_queues, discover_queue, discover_queues};
@@ -219,7 +219,7 @@ impl LeasedQueues for Sqs {
     fn check_queues<'a>(
         &'a self,
         names: &'a [String],
-    ) -> BoxFuture<'a, Result<Vec<(String, PreflightFinding)>, BrokerError>> {
+    ) -> BoxFuture<'a, Result<Vec<(String, Finding)>, BrokerError>> {
         Box::pin(check_queues(&self.client, names))
     }
 

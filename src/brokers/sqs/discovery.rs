@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, TryStreamExt, stream};
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::sqs::checks::{self as sqs_checks, QueueLookup, unchecked_finding};
 use redrive_replay::sqs::routes::{DeadLetterSources, queue_routes};
+use redrive_topology::finding::Finding;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::client::SqsClient;
@@ -61,7 +61,7 @@ pub(super) async fn count_queues(
 pub(super) async fn check_queues(
     client: &SqsClient,
     names: &[String],
-) -> Result<Vec<(String, PreflightFinding)>, BrokerError> {
+) -> Result<Vec<(String, Finding)>, BrokerError> {
     let mut queues = BTreeMap::new();
     for name in names {
         queues.insert(name.clone(), QueueLookup::Found(client.describe(name).await?));

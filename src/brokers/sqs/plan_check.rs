@@ -2,12 +2,12 @@
 
 use redrive_replay::exits::{MIN_RETENTION, TargetExits, describe_time};
 use redrive_replay::plan::exit_findings::exit_findings;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::NamedSetting;
 use redrive_replay::sqs::format::is_fifo;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::client::SqsClient;
@@ -44,7 +44,7 @@ impl SqsPlanCheck {
             if target.queue().is_some() && !settings.compatibility.only_stores {
                 let message =
                     format!("the consumers of {name:?} can't be counted: check that one is running");
-                self.general.push(PreflightFinding::info(FindingCode::ConsumersUncounted, message));
+                self.general.push(Finding::info(FindingCode::ConsumersUncounted, message));
             }
             let name = name.clone();
             let query = watch.query.clone();
@@ -64,44 +64,43 @@ impl SqsPlanCheck {
     }
 }
 
-fn check_size(name: &str, target: &TargetLookup, largest: usize) -> Option<PreflightFinding> {
+fn check_size(name: &str, target: &TargetLookup, largest: usize) -> Option<Finding> {
     let limit = target.queue()?.max_message_size?;
     let message = format!(
         "some messages are too large for {name:?}, and stay: raise its MaximumMessageSize from {limit} to {largest}"
     );
-    (largest > limit).then(|| PreflightFinding::warning(FindingCode::MessagesTooLarge, message))
+    (largest > limit).then(|| Finding::warning(FindingCode::MessagesTooLarge, message))
 }
 
-fn check_origin(name: &str, queue: Option<&QueueSettings>) -> Option<PreflightFinding> {
+fn check_origin(name: &str, queue: Option<&QueueSettings>) -> Option<Finding> {
     let Some(queue) = queue else {
         let message = format!("the queue {name:?} does not exist: check its name, account and region");
-        return Some(PreflightFinding::error(FindingCode::OriginMissing, message));
+        return Some(Finding::error(FindingCode::OriginMissing, message));
     };
     if let Some(why) = read_refusal(queue) {
-        return Some(PreflightFinding::error(FindingCode::OriginUnsafe, why));
+        return Some(Finding::error(FindingCode::OriginUnsafe, why));
     }
     let retention = describe_time(queue.retention.filter(|retention| *retention < MIN_RETENTION)?);
     let message = format!(
         "{name:?} deletes messages after {retention}, also those that fail again: raise its MessageRetentionPeriod"
     );
-    Some(PreflightFinding::warning(FindingCode::OriginExpires, message))
+    Some(Finding::warning(FindingCode::OriginExpires, message))
 }
 
-fn check_order(target: &str, settings: &RunSettings) -> Option<PreflightFinding> {
+fn check_order(target: &str, settings: &RunSettings) -> Option<Finding> {
     let message =
         format!("{target:?} is not a FIFO queue, so the messages of a group can be handled in any order");
-    (is_fifo(&settings.from) && !is_fifo(target))
-        .then(|| PreflightFinding::warning(FindingCode::OrderLost, message))
+    (is_fifo(&settings.from) && !is_fifo(target)).then(|| Finding::warning(FindingCode::OrderLost, message))
 }
 
-fn check_depth(name: &str, target: &TargetLookup, settings: &RunSettings) -> Option<PreflightFinding> {
+fn check_depth(name: &str, target: &TargetLookup, settings: &RunSettings) -> Option<Finding> {
     let limit = settings.guard.pause_above_target_depth?;
     let setting = settings.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH);
     let Some(counts) = target.queue().and_then(|queue| queue.counts) else {
         let message = format!("{name:?} reports no depth: remove {setting}, and limit the rate instead");
-        return Some(PreflightFinding::error(FindingCode::TargetDepth, message));
+        return Some(Finding::error(FindingCode::TargetDepth, message));
     };
     let message =
         format!("the depth of {name:?} is above {setting} ({limit}): the replay waits until it is lower");
-    (counts.visible > limit).then(|| PreflightFinding::warning(FindingCode::TargetDepth, message))
+    (counts.visible > limit).then(|| Finding::warning(FindingCode::TargetDepth, message))
 }

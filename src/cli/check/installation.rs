@@ -9,7 +9,7 @@ use k8s_openapi::api::authorization::v1::{
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{ListParams, PostParams};
 use kube::{Api, ResourceExt as _};
-use redrive_replay::plan::preflight::PreflightSeverity;
+use redrive_topology::finding::Severity;
 
 use super::consumers::not_ready;
 use super::part::{CheckedPart, PartState, ready_pods};
@@ -196,7 +196,7 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
         let stream = address.to_client(&guard);
         stream.check().await?;
         if let Some(mut finding) = stream.compare_durability().await? {
-            if finding.severity != PreflightSeverity::Error {
+            if finding.severity != Severity::Error {
                 finding.message = format!("{address} accepts records, but {}", finding.message);
             }
             return Ok(CheckedPart::of_finding(part, &finding));

@@ -1,6 +1,6 @@
 //! Checks dead-letter topics, their ledgers, and the consumers of replayed records.
 
-use redrive_replay::plan::preflight::PreflightSeverity;
+use redrive_topology::finding::Severity;
 
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
@@ -70,7 +70,7 @@ async fn check_topic(
 ) -> Result<Vec<CheckedPart>, BrokerError> {
     let mut parts = Vec::new();
     let findings = topics.check_dead_letters(topic, work_topic).await?;
-    if findings.iter().all(|finding| finding.severity == PreflightSeverity::Info) {
+    if findings.iter().all(|finding| finding.severity == Severity::Info) {
         parts.push(CheckedPart::new(
             DEAD_LETTER_TOPIC,
             PartState::Works,
@@ -94,7 +94,7 @@ async fn check_ledger(
     };
     let mut parts = vec![describe_ledger(ledger)];
     match durability {
-        Ok(Some(finding)) if finding.severity == PreflightSeverity::Error => {
+        Ok(Some(finding)) if finding.severity == Severity::Error => {
             return vec![CheckedPart::of_finding("ledger", &finding)];
         }
         Ok(finding) => parts.extend(finding.map(|finding| CheckedPart::of_finding("ledger", &finding))),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use redrive_replay::nats::format::ConsumerName;
 
 use super::part::{self, CheckedPart, PartState};
-use crate::actions::collection::{CollectionNoteLevel, CollectionReport};
+use crate::actions::collection::CollectionReport;
 use crate::actions::missing_dlq::ConsumerWithoutDlq;
 use crate::brokers::interface::Broker;
 use crate::cli::CommandError;
@@ -72,16 +72,9 @@ async fn check_settings(broker: &dyn Broker, queue: &str) -> Vec<CheckedPart> {
 pub(super) async fn check_queue(broker: &dyn Broker, queue: &str) -> Vec<CheckedPart> {
     let notes = CollectionReport::read(broker, queue).await.unwrap_or_default().notes;
     let mut parts = Vec::new();
-    if notes.iter().all(|note| note.level == CollectionNoteLevel::Info) {
+    if !notes.iter().any(|note| note.is_problem() || note.code.is_inconclusive()) {
         parts.push(CheckedPart::new(queue, PartState::Works, "no problem was found"));
     }
-    for note in notes {
-        let state = match note.level {
-            CollectionNoteLevel::Warning => PartState::Problem,
-            CollectionNoteLevel::Unknown => PartState::NotChecked,
-            CollectionNoteLevel::Info => PartState::Note,
-        };
-        parts.push(CheckedPart::new(queue, state, note.text));
-    }
+    parts.extend(notes.iter().map(|note| CheckedPart::of_finding(queue, note)));
     parts
 }

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use redrive_topology::finding::{Finding, Severity};
 use serde::Serialize;
 
 use super::write_finding;
@@ -35,11 +35,11 @@ impl CheckedPart {
         Self { part: part.to_owned(), state, message: message.to_string() }
     }
 
-    pub(super) fn of_finding(part: &str, finding: &PreflightFinding) -> Self {
+    pub(super) fn of_finding(part: &str, finding: &Finding) -> Self {
         let state = match finding.severity {
-            _ if finding.is_inconclusive() => PartState::NotChecked,
-            PreflightSeverity::Info => PartState::Note,
-            PreflightSeverity::Warning | PreflightSeverity::Error => PartState::Problem,
+            _ if finding.code.is_inconclusive() => PartState::NotChecked,
+            Severity::Info => PartState::Note,
+            Severity::Warning | Severity::Error => PartState::Problem,
         };
         Self::new(part, state, &finding.message)
     }

@@ -10,6 +10,7 @@ use redrive_topology::names::counted;
 
 use super::commands::InspectCommands;
 use super::retries;
+use crate::actions::collection::note_label;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::actions::leased_read::mark_count;
 use crate::actions::retry_report::RetryReport;
@@ -32,7 +33,7 @@ pub(super) fn report(
     let mut out = totals(report, retries);
     report.route_notes.iter().for_each(|note| paragraph(&mut out, "Routes: ", note));
     for note in report.collection.iter().flat_map(|collection| &collection.notes) {
-        paragraph(&mut out, note.label(), &note.text);
+        paragraph(&mut out, note_label(note), &note.message);
     }
     if report.search.is_some() {
         return out + &matches(report, commands, is_short);

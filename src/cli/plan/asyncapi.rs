@@ -2,6 +2,7 @@
 
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_topology::desired::{DesiredQueue, QueuePurpose};
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::BindingSpec;
 use redrive_topology::spec::Mode;
 use serde_json::{Map, Value, json};
@@ -11,7 +12,8 @@ use super::report::{PlanReport, PlannedPipeline};
 const BINDING_VERSION: &str = "0.3.0";
 
 /// The topics of the notes that explain to a consumer how to fail a message.
-const CONSUMER_TOPICS: [&str; 3] = ["failure", "external", "recovery"];
+const CONSUMER_NOTES: [FindingCode; 3] =
+    [FindingCode::FailureReport, FindingCode::ExternalQueue, FindingCode::Recovery];
 
 /// The headers that consumers read or set, with their type in JSON Schema.
 const HEADERS: [(&str, &str, &str); 10] = [
@@ -140,8 +142,8 @@ fn channel(address: &str, description: &str, amqp: &Value) -> Value {
 
 fn consume(planned: &PlannedPipeline, channel: &Value) -> Value {
     let pipeline = &planned.pipeline;
-    let notes = planned.notes.iter().filter(|note| CONSUMER_TOPICS.contains(&note.topic));
-    let paragraphs: Vec<String> = notes.map(|note| markdown(&note.text)).collect();
+    let notes = planned.notes.iter().filter(|note| CONSUMER_NOTES.contains(&note.code));
+    let paragraphs: Vec<String> = notes.map(|note| markdown(&note.message)).collect();
     let delays: Vec<i64> = pipeline.tiers.iter().map(|tier| tier.delay).collect();
     let mut retry = match pipeline.spec.mode {
         Mode::Broker => json!({"mode": "Broker", "delaysMilliseconds": delays}),

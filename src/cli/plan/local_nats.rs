@@ -2,7 +2,7 @@
 
 use super::nats::{StreamPipeline, describe_changes};
 use super::text::paragraph;
-use crate::actions::collection::CollectionNote;
+use crate::actions::collection::note_label;
 use crate::brokers::interface::{DeadLetterCollector, StreamComparison, StreamDeletion, StreamDeletionMode};
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::escape::clean;
@@ -63,8 +63,8 @@ fn describe_declared(pipeline: &StreamPipeline, declared: &StreamComparison) -> 
     let result = if declared.changes.is_empty() { "unchanged" } else { "applied" };
     let mut out = format!("{} {result}\n", pipeline.name());
     out.push_str(&describe_changes(&declared.changes, "Reserved"));
-    for note in declared.findings.iter().map(CollectionNote::of_finding) {
-        paragraph(&mut out, note.label(), &clean(&note.text));
+    for note in &declared.findings {
+        paragraph(&mut out, note_label(note), &clean(&note.message));
     }
     out
 }

@@ -5,9 +5,10 @@ use std::fmt::Write as _;
 
 use redrive_replay::nats::format::ConsumerName;
 use redrive_replay::nats::format::desired::stream_names;
+use redrive_topology::finding::Finding;
 use serde::Serialize;
 
-use crate::actions::collection::CollectionNote;
+use crate::actions::collection::{note_label, serialize_notes};
 use crate::brokers::interface::{
     BrokerError, CollectorSpec, DeadLetterCollector, StreamChange, StreamDeletion, StreamDeletionMode,
 };
@@ -84,7 +85,8 @@ pub(super) struct PlannedStreams {
     #[serde(skip)]
     change_list: String,
     blocked: Vec<String>,
-    notes: Vec<CollectionNote>,
+    #[serde(serialize_with = "serialize_notes")]
+    notes: Vec<Finding>,
 }
 
 /// With `access`, the pipelines are compared with that broker.
@@ -111,7 +113,7 @@ pub(super) async fn plan(
             planned.reserved_bytes = Some(count_reserved_bytes(&comparison.changes));
             planned.change_list = describe_changes(&comparison.changes, "Would reserve up to");
             planned.blocked = comparison.blockers.into_iter().map(|blocker| blocker.message).collect();
-            planned.notes = comparison.findings.iter().map(CollectionNote::of_finding).collect();
+            planned.notes = comparison.findings;
         }
         plans.push(planned);
     }
@@ -193,7 +195,7 @@ impl PlannedStreams {
             paragraph(out, "Blocked: ", &clean(why));
         }
         for note in &self.notes {
-            paragraph(out, note.label(), &clean(&note.text));
+            paragraph(out, note_label(note), &clean(&note.message));
         }
     }
 }

@@ -4,32 +4,16 @@ mod recovery;
 mod risks;
 
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, Desired, delivery_limit};
+use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::QueueType;
 use redrive_topology::names::span;
-use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::plan::Plan;
 use redrive_topology::spec::Mode;
 use redrive_topology::validate::Pipeline;
-use redrive_topology::warnings::SpecWarning;
-use serde::Serialize;
 
 use crate::resources::RetryPipelineSpec;
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Note {
-    pub(super) level: Level,
-    /// The name of a [`NoteTopic`].
-    pub(super) topic: &'static str,
-    pub(super) text: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Level {
-    Info,
-    Warning,
-}
 
 /// The input of the notes.
 pub(super) struct NoteContext<'a> {
@@ -38,13 +22,13 @@ pub(super) struct NoteContext<'a> {
     pub(super) facts: &'a BrokerFacts,
     pub(super) desired: &'a Desired,
     pub(super) plan: &'a Plan,
-    pub(super) warnings: &'a [SpecWarning],
+    pub(super) warnings: &'a [Finding],
     /// `None` without `--broker`.
     pub(super) observed: Option<&'a Observed>,
 }
 
 /// All notes that apply, in a fixed order: usage first, then limits and risks.
-pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
+pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Finding> {
     let mut notes = Notes { circumstances, found: Vec::new() };
     if circumstances.pipeline.spec.dead_letter.is_external {
         let Pipeline { spec, dlq, .. } = circumstances.pipeline;
@@ -52,7 +36,7 @@ pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
             "Redrive changes neither {} nor {dlq}, nor their routing and policies.",
             spec.source.queue
         );
-        notes.info(NoteTopic::External, text);
+        notes.info(FindingCode::ExternalQueue, text);
         notes.recovery();
         notes.warnings();
         return notes.found;
@@ -73,16 +57,16 @@ pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
 
 struct Notes<'a> {
     circumstances: &'a NoteContext<'a>,
-    found: Vec<Note>,
+    found: Vec<Finding>,
 }
 
 impl<'a> Notes<'a> {
-    fn info(&mut self, topic: NoteTopic, text: impl Into<String>) {
-        self.found.push(Note { level: Level::Info, topic: topic.as_str(), text: text.into() });
+    fn info(&mut self, code: FindingCode, text: impl Into<String>) {
+        self.found.push(Finding::info(code, text));
     }
 
-    fn warn(&mut self, topic: NoteTopic, text: impl Into<String>) {
-        self.found.push(Note { level: Level::Warning, topic: topic.as_str(), text: text.into() });
+    fn warn(&mut self, code: FindingCode, text: impl Into<String>) {
+        self.found.push(Finding::warning(code, text));
     }
 
     fn pipeline(&self) -> &'a Pipeline {
@@ -129,7 +113,7 @@ impl<'a> Notes<'a> {
                  immediately: there are no retries."
             ),
         };
-        self.info(NoteTopic::Failure, text);
+        self.info(FindingCode::FailureReport, text);
     }
 
     fn permanent_failure(&mut self) {
@@ -153,7 +137,7 @@ impl<'a> Notes<'a> {
                  to authorise anything.",
             );
         }
-        self.info(NoteTopic::PermanentFailure, text);
+        self.info(FindingCode::PermanentFailure, text);
         for category in categories {
             let reasons = category.reasons.join(" or ");
             let headers: Vec<String> =
@@ -162,13 +146,13 @@ impl<'a> Notes<'a> {
                 [reasons, headers.join(", ")].into_iter().filter(|text| !text.is_empty()).collect();
             let queue = pipeline.names().quarantine(&category.name);
             self.info(
-                NoteTopic::Quarantine,
+                FindingCode::Quarantine,
                 format!("Dead letters with {} go to {queue}.", conditions.join(" and ")),
             );
         }
         if pipeline.spec.mode == Mode::Application && categories.is_empty() {
             self.info(
-                NoteTopic::Replay,
+                FindingCode::ReplayedFailure,
                 "A replay with onFailure: DeadLetter only sets the header x-redrive-on-failure here: the client \
                  decides where a message goes that fails again.",
             );
@@ -183,20 +167,20 @@ impl<'a> Notes<'a> {
         }
         if self.counts_across_queues() {
             self.info(
-                NoteTopic::Requeue,
+                FindingCode::Requeue,
                 "Don't requeue. reject with requeue=true, crashes and closed channels count towards the delivery \
                  limit; nack with requeue=true, recover, released, and modified without delivery-failed do not, and \
                  RabbitMQ redelivers such a message without limit.",
             );
         } else {
             self.info(
-                NoteTopic::Requeue,
+                FindingCode::Requeue,
                 "Don't requeue: every requeue, crash and closed channel counts towards the delivery limit, and the \
                  message is redelivered immediately.",
             );
         }
         self.info(
-            NoteTopic::Prefetch,
+            FindingCode::Prefetch,
             "Keep the prefetch small: a consumer that crashes counts against every message it had fetched.",
         );
     }
@@ -221,6 +205,6 @@ impl<'a> Notes<'a> {
                 source.queue
             )
         };
-        self.info(NoteTopic::DeliveryLimit, text);
+        self.info(FindingCode::DeliveryLimit, text);
     }
 }

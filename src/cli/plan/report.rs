@@ -25,6 +25,7 @@
 //! ```
 
 use redrive_topology::desired::{Desired, Slots};
+use redrive_topology::finding::Finding;
 use redrive_topology::model::{Binding, Exchange, Policy, Queue};
 use redrive_topology::plan::{Plan, PlannedStep, Stage, Step};
 use redrive_topology::validate::Pipeline;
@@ -34,7 +35,6 @@ use serde::ser::{SerializeStruct, Serializer};
 use super::cost::Cost;
 use super::kafka::PlannedTopics;
 use super::nats::PlannedStreams;
-use super::notes::Note;
 use super::sqs::PlannedAccess;
 use crate::cli::CommandOutcome;
 use crate::cli::capacity::Capacity;
@@ -111,7 +111,7 @@ pub(super) struct PlannedPipeline {
     /// Whether queues are recreated, with their messages moved to temporary queues and back.
     pub(super) recreates: bool,
     pub(super) client_contract: Vec<Queue>,
-    pub(super) notes: Vec<Note>,
+    pub(super) notes: Vec<Finding>,
     pub(super) cost: Cost,
     pub(super) capacity: Option<Capacity>,
 }
@@ -193,12 +193,27 @@ impl Serialize for PlannedPipeline {
             None => out.skip_field("pending")?,
         }
         out.serialize_field("clientContract", &self.client_contract)?;
-        out.serialize_field("notes", &self.notes)?;
+        out.serialize_field("notes", &Vec::from_iter(self.notes.iter().map(ShownNote::new)))?;
         out.serialize_field("cost", &self.cost)?;
         match &self.capacity {
             Some(capacity) => out.serialize_field("capacity", capacity)?,
             None => out.skip_field("capacity")?,
         }
         out.end()
+    }
+}
+
+/// The JSON form of a note.
+#[derive(Serialize)]
+struct ShownNote<'a> {
+    level: &'static str,
+    topic: &'static str,
+    text: &'a str,
+}
+
+impl<'a> ShownNote<'a> {
+    fn new(note: &'a Finding) -> Self {
+        let level = if note.is_problem() { "warning" } else { "info" };
+        Self { level, topic: note.code.as_str(), text: &note.message }
     }
 }

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Binding, Destination};
 use redrive_topology::plan::Step;
 
-use super::notes::Level;
 use super::report::{PlanReport, PlannedPipeline};
 use super::text::{capacity, paragraph};
 use crate::cli::CommandOutcome;
@@ -16,7 +16,12 @@ use crate::cli::replay::text::clean;
 const MAX_LISTED: usize = 6;
 
 /// Topics of the notes that are shown in addition to warnings.
-const MAIN_TOPICS: [&str; 4] = ["failure", "retention", "external", "assumed"];
+const MAIN_NOTES: [FindingCode; 4] = [
+    FindingCode::FailureReport,
+    FindingCode::Retention,
+    FindingCode::ExternalQueue,
+    FindingCode::ExchangesAssumed,
+];
 
 /// The report without its errors, which go to standard error.
 pub(super) fn render(report: &PlanReport) -> String {
@@ -69,10 +74,10 @@ fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
     }
     // The notes of a blocked pipeline describe a spec that can't be applied.
     for note in planned.notes.iter().filter(|_| plan.blocked.is_empty()) {
-        if note.level == Level::Warning {
-            write("  warning: ", &note.text);
-        } else if is_only && !plan.is_empty() && MAIN_TOPICS.contains(&note.topic) {
-            write("  note: ", &note.text);
+        if note.is_problem() {
+            write("  warning: ", &note.message);
+        } else if is_only && !plan.is_empty() && MAIN_NOTES.contains(&note.code) {
+            write("  note: ", &note.message);
         }
     }
     planned.capacity.iter().for_each(|estimate| capacity(out, estimate));

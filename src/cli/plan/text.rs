@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::model::Queue;
 use redrive_topology::names::span;
 
 use super::cost::Cost;
-use super::notes::{Level, Note};
 use super::report::{PlanReport, PlannedPipeline};
 use crate::cli::capacity::Capacity;
 use crate::cli::table::table;
@@ -97,10 +97,10 @@ fn contract(out: &mut String, queues: &[Queue]) {
     out.push('\n');
 }
 
-fn notes(out: &mut String, notes: &[Note]) {
+fn notes(out: &mut String, notes: &[Finding]) {
     out.push_str("Notes\n");
     for note in notes {
-        paragraph(out, if note.level == Level::Warning { "  ! " } else { "  - " }, &note.text);
+        paragraph(out, if note.is_problem() { "  ! " } else { "  - " }, &note.message);
     }
 }
 

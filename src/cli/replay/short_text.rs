@@ -13,7 +13,9 @@ use crate::actions::result_view::ResultView;
 use crate::brokers::interface::Capabilities;
 use crate::cli::cause_cells::cause_table;
 use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, Finding, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason};
+use crate::resources::{
+    DlqReplay, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason, StoredCode, StoredFinding,
+};
 
 const MAX_CAUSES: usize = 3;
 
@@ -69,10 +71,11 @@ impl ReplayText {
         }
         let shows_times =
             self.length == TextLength::Brief && rows.iter().all(|row| row.period.last_seen.is_some());
-        let is_relevant = |finding: &&Finding| match FindingCode::from_name(&finding.check) {
+        let is_relevant = |finding: &&StoredFinding| match finding.code {
             // The times of the causes show the same.
-            Some(FindingCode::StillFailing) => !shows_times || rows.len() > MAX_CAUSES,
-            code => code.is_none_or(|code| !ROUTINE_FINDINGS.contains(&code)),
+            StoredCode::Known(FindingCode::StillFailing) => !shows_times || rows.len() > MAX_CAUSES,
+            StoredCode::Known(code) => !ROUTINE_FINDINGS.contains(&code),
+            StoredCode::Unknown(_) => true,
         };
         let findings = Vec::from_iter(plan.findings.iter().filter(is_relevant).cloned());
         if !findings.is_empty() {

@@ -12,6 +12,7 @@ use redrive_replay::cause::row::CauseRow;
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::Severity;
 use redrive_topology::names;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
@@ -29,8 +30,8 @@ use crate::cli::suggested_command::SuggestedCommand;
 pub(in crate::cli) use crate::cli::units::number;
 use crate::resources::conditions::{ReplayReason, cut};
 use crate::resources::{
-    Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
-    ReplayProgress, ReplaySummary, ReplayTo, Severity,
+    Bucket, CauseCount, DlqReplay, Histogram, ReplayFrom, ReplayOperation, ReplayPlan, ReplayProgress,
+    ReplaySummary, ReplayTo, StoredFinding,
 };
 
 /// The maximum number of values in one section of the histogram.
@@ -367,8 +368,8 @@ pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket], c
     }
 }
 
-pub(super) fn finding_lines(out: &mut String, found: &[Finding], operation: ReplayOperation) {
-    let mut sorted: Vec<&Finding> = found.iter().collect();
+pub(super) fn finding_lines(out: &mut String, found: &[StoredFinding], operation: ReplayOperation) {
+    let mut sorted: Vec<&StoredFinding> = found.iter().collect();
     sorted.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     for finding in sorted {
         let mark = match finding.severity {

@@ -6,6 +6,7 @@ use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::StatusArguments;
+use crate::actions::collection::note_label;
 use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
 use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, OmissionReasons, QueueOverviewRow};
 use crate::brokers::interface::DiscoveredQueue;
@@ -55,7 +56,7 @@ pub(super) fn collection_notes(arguments: &StatusArguments, overview: &DeadLette
     let notes = overview.collection_notes();
     let mut out = String::new();
     for note in notes.iter().take(arguments.max_rows()) {
-        paragraph(&mut out, note.label(), &clean(&note.text));
+        paragraph(&mut out, note_label(note), &clean(&note.message));
     }
     match notes.len().saturating_sub(arguments.max_rows()) {
         0 => out,

@@ -2,12 +2,13 @@
 
 use axum::response::Response;
 use maud::{Markup, html};
+use redrive_topology::finding::Finding;
 use redrive_topology::names::shell_word;
 
 use super::BROKER_WAIT;
 use super::layout::{PageLayout, PageRefresh};
 use super::parts::command;
-use crate::actions::collection::{CollectionNote, CollectionReport};
+use crate::actions::collection::{CollectionReport, note_label};
 use crate::actions::missing_dlq::ConsumerWithoutDlq;
 use crate::actions::overview::DeadLetterOverview;
 use crate::console::error::PageError;
@@ -18,10 +19,10 @@ use crate::console::state::{Console, ConsoleSource};
 const SHOWN_WARNINGS: usize = 3;
 
 /// The warnings must come first.
-pub(super) fn notices(notes: &[CollectionNote]) -> Markup {
-    let warnings = notes.iter().take(SHOWN_WARNINGS).filter(|note| note.is_warning()).count();
+pub(super) fn notices(notes: &[Finding]) -> Markup {
+    let warnings = notes.iter().take(SHOWN_WARNINGS).filter(|note| note.is_problem()).count();
     let (shown, folded) = notes.split_at(warnings);
-    let notice = |note: &CollectionNote| html! { p.notice.warn[note.is_warning()].plain[!note.is_warning()] { b { (note.label()) } (note.text) "." } };
+    let notice = |note: &Finding| html! { p.notice.warn[note.is_problem()].plain[!note.is_problem()] { b { (note_label(note)) } (note.message) "." } };
     html! {
         @for note in shown { (notice(note)) }
         @if !folded.is_empty() { details #collection {

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use redrive_replay::edit::EditRecord;
 use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::span;
 use serde_json::{Value, json};
@@ -19,7 +20,7 @@ use crate::console::error::PageError;
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{
     AdmittedBy, DEFAULT_DEADLINE, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary,
-    Selection, Severity, Time,
+    Selection, StoredCode, Time,
 };
 
 /// The maximum number of audit records on the page.
@@ -266,7 +267,7 @@ pub(super) fn plan(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
             ]))
             @for finding in &plan.findings {
                 @let tone = match finding.severity { Severity::Error => "bad", Severity::Warning => "warn", Severity::Info => "plain" };
-                p class={ "notice " (tone) } { b { (finding_label(&finding.check, words)) ": " } (finding.message) }
+                p class={ "notice " (tone) } { b { (finding_label(&finding.code, words)) ": " } (finding.message) }
             }
         } @else if replay.summary().is_some() { p.muted { "The " (replay.spec.operation().noun()) " has ended without a plan." } }
         @else { p.muted { "The operator reads the " (words.queue) " and checks the target." } } }
@@ -315,15 +316,15 @@ pub(super) async fn records(
 }
 
 /// The name of a finding, in words.
-fn finding_label(name: &str, words: BrokerWords) -> String {
+fn finding_label(code: &StoredCode, words: BrokerWords) -> String {
     let BrokerWords { queue, queues, work_queues, message, .. } = words;
-    match FindingCode::from_name(name) {
-        Some(FindingCode::NoSuchMessage) => format!("No such {message}"),
-        Some(FindingCode::OtherQueues) => format!("Other {queues}"),
-        Some(FindingCode::UnknownQueue) => format!("Unknown {queue}"),
-        Some(FindingCode::QueueAssumed) => format!("{} assumed", capitalized(queue)),
-        Some(FindingCode::WorkQueues) => capitalized(work_queues),
-        _ => split_words(name),
+    match code {
+        StoredCode::Known(FindingCode::NoSuchMessage) => format!("No such {message}"),
+        StoredCode::Known(FindingCode::OtherQueues) => format!("Other {queues}"),
+        StoredCode::Known(FindingCode::UnknownQueue) => format!("Unknown {queue}"),
+        StoredCode::Known(FindingCode::QueueAssumed) => format!("{} assumed", capitalized(queue)),
+        StoredCode::Known(FindingCode::WorkQueues) => capitalized(work_queues),
+        _ => split_words(code.as_str()),
     }
 }
 

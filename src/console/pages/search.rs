@@ -237,7 +237,7 @@ impl QueueSearch {
             @if others > 0 { p.notice.plain { "Not shown: " (counted(others, words.message)) " of other " @if self.is_team { "or unknown " } (words.work_queues) " in this " (words.queue) "." } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }
             @for note in progress.index.iter().flat_map(|index| index.routes.notes(&index.queue.name)) {
-                p.notice.warn[note.is_warning].plain[!note.is_warning] { (note.message) "." }
+                p.notice.warn[note.is_problem()].plain[!note.is_problem()] { (note.message) "." }
             }
             @if progress.room == FillLevel::Full { p.notice.warn { b { "The " (words.queue) " is full or nearly full, " } "so it may not show all failures. Raise its limit, or make room." } }
             @if let Some(warning) = progress.ledger.as_ref().and_then(LedgerState::read_warning) { p.notice.warn { (capitalized(&warning)) "." } }

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::PostParams;
 use kube::{Api, ResourceExt};
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -13,7 +14,7 @@ use sha2::{Digest, Sha256};
 use super::history::spec_hash;
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
-use crate::resources::{DlqReplay, Finding, RetryPipeline, Severity};
+use crate::resources::{DlqReplay, RetryPipeline};
 
 /// The ConfigMap, and its key for the concatenated hashes, oldest first.
 const NAME: &str = "redrive-finished-replays";
@@ -97,14 +98,12 @@ impl FinishedReplays {
     pub(super) fn takeover_finding(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> Option<Finding> {
         let words = pipeline.spec.broker.capabilities().words;
         let until = self.unknown_takeover(pipeline)?.checked_add(APPLIED_TOGETHER).unwrap_or(Timestamp::MAX);
-        (replay.creation_timestamp()?.0 <= until).then(|| Finding {
-            severity: Severity::Warning,
-            check: FindingCode::MayHaveRun.to_string(),
-            message: format!(
-                "this replay may have run for the previous owner of the {}. If it has not, create it again after \
-                 {until}, five minutes after the pipeline took them over. This replay needs an approval"
-            , words.queues),
-        })
+        let message = format!(
+            "this replay may have run for the previous owner of the {}. If it has not, create it again after \
+             {until}, five minutes after the pipeline took them over. This replay needs an approval",
+            words.queues
+        );
+        (replay.creation_timestamp()?.0 <= until).then(|| Finding::warning(FindingCode::MayHaveRun, message))
     }
 
     /// When the pipeline took over from a resource whose replays are not recorded.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
@@ -15,8 +16,8 @@ use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::replay_worker::plan;
 use crate::replay_worker::plan::NewPlan;
-use crate::resources::conditions::{ReplayReason, cut};
-use crate::resources::{DlqReplay, Finding, MAX_FINDING, MessageKey, ReplayPlan, RetryPipeline, Severity};
+use crate::resources::conditions::ReplayReason;
+use crate::resources::{DlqReplay, MessageKey, ReplayPlan, RetryPipeline};
 
 /// How long one attempt waits for the end of a round.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(60);
@@ -90,19 +91,19 @@ pub(super) async fn make_plan(
         };
         failure(message, may_repeat && error.can_pass())
     })?;
-    refuse_discard_of_retries(&mut plan.shown.findings, &run.target);
+    refuse_discard_of_retries(&mut plan.shown, &run.target);
     require_recorded_ledger(&plan.shown, pipeline)?;
     if replay.is_automatic() && !pipeline.spec.uses_replay_topic(&replay.spec) {
-        refuse_unknown_partitions(&mut plan.shown.findings);
+        refuse_unknown_partitions(&mut plan.shown);
     }
     if !run.withheld.is_empty() {
-        plan.shown.findings.push(withheld_finding(plan.messages.is_some(), words));
+        plan.shown.add_findings([withheld_finding(plan.messages.is_some(), words)]);
     }
-    plan.shown.findings.extend(plan::check_discard(&run, broker.capabilities()));
-    plan.shown.findings.extend(replay.capped_rate_finding(pipeline));
-    plan.shown.findings.extend(check_headers(pipeline));
-    plan.shown.findings.extend(check_key(pipeline));
-    plan.shown.findings.extend(check_audit(context, words).await);
+    plan.shown.add_findings(plan::check_discard(&run, broker.capabilities()));
+    plan.shown.add_findings(replay.capped_rate_finding(pipeline));
+    plan.shown.add_findings(check_headers(pipeline));
+    plan.shown.add_findings(check_key(pipeline));
+    plan.shown.add_findings(check_audit(context, words).await);
     Ok(plan)
 }
 
@@ -134,13 +135,10 @@ fn require_recorded_ledger(plan: &ReplayPlan, pipeline: &RetryPipeline) -> Resul
 }
 
 /// Recovery can't ask a user.
-fn refuse_unknown_partitions(findings: &mut [Finding]) {
-    if let Some(finding) = findings.iter_mut().find(|finding| finding.check == FindingCode::PartitionUnknown)
-    {
-        finding.severity = Severity::Error;
-        finding.message =
-            cut(&format!("recovery needs a replayTopic, because {}", finding.message), MAX_FINDING);
-    }
+fn refuse_unknown_partitions(plan: &mut ReplayPlan) {
+    plan.refuse_for(FindingCode::PartitionUnknown, |why| {
+        format!("recovery needs a replayTopic, because {why}")
+    });
 }
 
 /// Only an exact plan can leave out single messages.
@@ -157,7 +155,7 @@ fn withheld_finding(is_exact: bool, words: BrokerWords) -> Finding {
         }
     };
     let severity = if is_exact { Severity::Info } else { Severity::Error };
-    Finding { severity, check: FindingCode::MessagesWithheld.to_string(), message: message.to_owned() }
+    Finding::new(severity, FindingCode::MessagesWithheld, message)
 }
 
 /// A finding if the audit stream accepts no records. It is not part of the plan's hash, because it can be transient.
@@ -171,8 +169,7 @@ async fn check_audit(context: &Context, words: BrokerWords) -> Option<Finding> {
          Required) or move without a durable record",
         words.messages
     );
-    let check = FindingCode::AuditStreamUnavailable.to_string();
-    Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) })
+    Some(Finding::warning(FindingCode::AuditStreamUnavailable, message))
 }
 
 /// A finding if the pipeline lists a key that audit records omit. It is not part of the plan's hash.
@@ -181,8 +178,7 @@ fn check_key(pipeline: &RetryPipeline) -> Option<Finding> {
     let message = format!(
         "replayPolicy.auditHeaders lists {pointer}, but audit records get a key from the body only with replayPolicy.allowBody"
     );
-    let finding =
-        Finding { severity: Severity::Warning, check: FindingCode::KeyOmitted.to_string(), message };
+    let finding = Finding::warning(FindingCode::KeyOmitted, message);
     pipeline.spec.audited_key().is_none().then_some(finding)
 }
 
@@ -196,18 +192,15 @@ fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
     let message = format!(
         "replayPolicy.auditHeaders lists {header}, but plans and audit records contain no error texts: read them with redrive inspect"
     );
-    Some(Finding { severity: Severity::Info, check: FindingCode::ErrorTextOmitted.to_string(), message })
+    Some(Finding::info(FindingCode::ErrorTextOmitted, message))
 }
 
 /// A pipeline that names a retry queue as its DLQ must not delete the messages that wait there.
-fn refuse_discard_of_retries(findings: &mut [Finding], target: &ReplayTarget) {
-    if *target == ReplayTarget::Discard
-        && let Some(finding) = findings.iter_mut().find(|finding| finding.check == FindingCode::RetryQueue)
-    {
+fn refuse_discard_of_retries(plan: &mut ReplayPlan, target: &ReplayTarget) {
+    if *target == ReplayTarget::Discard {
         let remedy =
             "Correct deadLetter.name. To delete retries then, use redrive replay --broker --discard-retries";
-        finding.severity = Severity::Error;
-        finding.message = cut(&format!("{}. {remedy}", finding.message), MAX_FINDING);
+        plan.refuse_for(FindingCode::RetryQueue, |why| format!("{why}. {remedy}"));
     }
 }
 
@@ -222,10 +215,11 @@ mod tests {
     #[case(ReplayTarget::Discard, Severity::Error)]
     #[case(ReplayTarget::Queue("orders".to_owned()), Severity::Warning)]
     fn retry_queue_forbids_only_a_discard(#[case] target: ReplayTarget, #[case] severity: Severity) {
-        let check = FindingCode::RetryQueue.to_string();
-        let mut findings = [Finding { severity: Severity::Warning, check, message: String::new() }];
-        refuse_discard_of_retries(&mut findings, &target);
-        assert_eq!(findings[0].severity, severity);
+        let plan = json!({"hash": "h", "made": "2026-11-29T22:00:00Z", "inSource": 1, "matching": 1, "routeCount": 0, "collidingIds": 0});
+        let mut plan: ReplayPlan = serde_json::from_value(plan).unwrap();
+        plan.add_findings([Finding::warning(FindingCode::RetryQueue, "")]);
+        refuse_discard_of_retries(&mut plan, &target);
+        assert_eq!(plan.findings[0].severity, severity);
     }
 
     #[rstest]

@@ -1,9 +1,10 @@
 //! The reasons why a replay can't start, each with a message that names the fix. Pure.
 
 use kube::ResourceExt;
+use redrive_topology::finding::Severity;
 
 use crate::resources::conditions::{PipelineCondition, PipelineReason, ReplayReason};
-use crate::resources::{AuditLevel, DlqReplay, Finding, RecoveryState, ReplayPlan, RetryPipeline, Severity};
+use crate::resources::{AuditLevel, DlqReplay, RecoveryState, ReplayPlan, RetryPipeline};
 
 /// The maximum number of findings that one message names.
 const MAX_NAMED_FINDINGS: usize = 4;
@@ -66,9 +67,8 @@ pub(super) fn policy(
 
 /// The refusal for a plan with findings of severity `Error`.
 pub(super) fn dangers(plan: &ReplayPlan) -> Option<ReplayRefusal> {
-    let is_error = |finding: &&Finding| finding.severity == Severity::Error;
-    let texts: Vec<&str> =
-        plan.findings.iter().filter(is_error).map(|finding| finding.message.as_str()).collect();
+    let errors = plan.findings.iter().filter(|finding| finding.severity == Severity::Error);
+    let texts = Vec::from_iter(errors.map(|finding| finding.message.as_str()));
     if texts.is_empty() {
         return None;
     }

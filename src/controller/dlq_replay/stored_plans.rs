@@ -11,12 +11,13 @@ use kube::{Api, Client, ResourceExt};
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
 use super::uid;
 use crate::controller::api_server::{WriteError, written};
 use crate::kubernetes::replay::job::{LABEL_NAME, LABEL_NAMESPACE};
-use crate::resources::{DlqReplay, Finding, ReplayOperation, ReplayPlan, Severity};
+use crate::resources::{DlqReplay, ReplayOperation, ReplayPlan};
 
 const KEY: &str = "fingerprints";
 
@@ -73,7 +74,7 @@ impl StoredPlans {
                     (Severity::Error, "can't be kept")
                 };
             let message = format!("this plan {effect}, because {NOT_STORED}");
-            plan.findings.push(Finding { severity, check: FindingCode::PlanNotStored.to_string(), message });
+            plan.add_findings([Finding::new(severity, FindingCode::PlanNotStored, message)]);
         } else {
             plan.use_cut_off(NOT_STORED, words);
         }

@@ -8,6 +8,8 @@ use redrive_topology::desired::{Desired, QueuePurpose};
 use redrive_topology::diff::{self, ComparisonInput, Diff, diff};
 use redrive_topology::drift;
 use redrive_topology::external::has_other_senders;
+use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::{Observed, Totals};
 use redrive_topology::ownership::Inventory;
 use redrive_topology::plan::{Blocked, BlockedBy, Plan, PlannedStep, Step};
@@ -15,7 +17,7 @@ use redrive_topology::queue_troubles::{QueueTrouble, troubles_with_nodes};
 use redrive_topology::read_safety::ReadVhost;
 use redrive_topology::retired_queues::{self, RetiredQueue};
 use redrive_topology::validate::{Unsupported, check_broker, check_manageable};
-use redrive_topology::warnings::{SpecWarning, warnings};
+use redrive_topology::warnings::warnings;
 
 use super::conditions::describe_error;
 use super::drift::{blocked_drift, repairable_drift};
@@ -247,7 +249,7 @@ fn pipeline_state(
     }
 }
 
-fn unreadable_queues(pipeline: &PreparedPipeline, desired: &Desired, vhost: &VhostState) -> Vec<SpecWarning> {
+fn unreadable_queues(pipeline: &PreparedPipeline, desired: &Desired, vhost: &VhostState) -> Vec<Finding> {
     let spec = &pipeline.object.spec;
     let vhost = ReadVhost {
         name: spec.vhost(),
@@ -263,7 +265,7 @@ fn unreadable_queues(pipeline: &PreparedPipeline, desired: &Desired, vhost: &Vho
     });
     let texts =
         queues.filter_map(|wanted| vhost.warning(&wanted.queue.name, spec.reader_options().allows_unknown));
-    texts.map(|text| SpecWarning { topic: "unreadable", text }).collect()
+    texts.map(|text| Finding::warning(FindingCode::DeadLettersUnreadable, text)).collect()
 }
 
 fn depths(

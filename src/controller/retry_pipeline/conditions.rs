@@ -139,7 +139,7 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
     if state.warnings.is_empty() {
         return ("True", PipelineReason::Reconciled, message.to_owned());
     }
-    let warnings = listed(state.warnings.iter().map(|warning| warning.text.clone()).collect());
+    let warnings = listed(state.warnings.iter().map(|warning| warning.message.clone()).collect());
     ("True", PipelineReason::Reconciled, format!("{message}, but {warnings}"))
 }
 

@@ -4,13 +4,13 @@ use std::fmt;
 
 use redrive_topology::consumers::ConsumerVerdict;
 use redrive_topology::desired::QueuePurpose;
+use redrive_topology::finding::Finding;
 use redrive_topology::model::Queue;
 use redrive_topology::observed::Totals;
 use redrive_topology::ownership::Inventory;
 use redrive_topology::plan::{Blocked, Move, PendingEdit};
 use redrive_topology::retired_queues::RetiredQueue;
 use redrive_topology::validate::Unsupported;
-use redrive_topology::warnings::SpecWarning;
 
 use crate::controller::broker_events::Detection;
 use crate::resources::{DriftAction, UnlistedBinding};
@@ -54,7 +54,7 @@ pub(crate) struct PipelineState {
     /// Exchanges that other clients have bound to the pipeline's queues.
     pub(crate) unlisted: Vec<UnlistedBinding>,
     /// Parts of the specification that probably don't do what was meant.
-    pub(crate) warnings: Vec<SpecWarning>,
+    pub(crate) warnings: Vec<Finding>,
     /// Classic queues, which dead-letter at most once.
     pub(crate) at_most_once: Vec<String>,
     /// Whether the application configures the dead-lettering.

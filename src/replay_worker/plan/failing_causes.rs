@@ -7,9 +7,10 @@ use redrive_replay::cause::CauseSummary;
 use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use crate::resources::{CauseCount, Finding, ReplayOperation, Severity, timestamp};
+use crate::resources::{CauseCount, ReplayOperation, timestamp};
 
 const MAX_NAMES: usize = 3;
 
@@ -40,16 +41,13 @@ pub(super) fn check_failing_causes(
     let count: i64 = failing.iter().map(|cause| cause.count).sum();
     let times = causes.iter().filter(is_failing).filter_map(|cause| cause.times);
     let last_failure = timestamp(times.map(|(_, last)| last).max()?)?;
-    (count > 0).then(|| Finding {
-        severity: Severity::Warning,
-        check: FindingCode::StillFailing.to_string(),
-        message: format!(
-            "failed as recently as {last_failure}: {}. {} of the selected {messages} may fail again, unless the cause \
-             is fixed",
-            names.join(", "),
-            describe_count(count.unsigned_abs(), run.limits.messages)
-        , messages = words.messages),
-    })
+    let message = format!(
+        "failed as recently as {last_failure}: {}. {} of the selected {} may fail again, unless the cause is fixed",
+        names.join(", "),
+        describe_count(count.unsigned_abs(), run.limits.messages),
+        words.messages
+    );
+    (count > 0).then(|| Finding::warning(FindingCode::StillFailing, message))
 }
 
 /// The counts of the causes include the messages beyond the limit.

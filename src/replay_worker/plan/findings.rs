@@ -4,16 +4,15 @@ use redrive_replay::capabilities::Capabilities;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounter;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::settings::{KeptReason, ReplayTarget, millis};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 
-use crate::resources::conditions::cut;
-use crate::resources::{Finding, MAX_FINDING, ReplayPlan, Severity, sufficient_deadline};
+use crate::resources::{ReplayPlan, sufficient_deadline};
 
 /// A finding for missed messages. The scan limit and other consumers have their own findings.
 pub(super) fn check_coverage(
@@ -29,45 +28,39 @@ pub(super) fn check_coverage(
         coverage.gaps().iter().filter(is_unreported).map(|gap| gap.describe(SettingNames::Flags, words)),
     )
     .join("; ");
-    (!message.is_empty()).then(|| Finding {
-        severity: Severity::Warning,
-        check: FindingCode::ReadIncomplete.to_string(),
-        message,
-    })
+    (!message.is_empty()).then(|| Finding::warning(FindingCode::ReadIncomplete, message))
 }
 
 /// The rounds of an adaptive replay depend on the returned messages, which are at the end of the queue.
 pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64, words: BrokerWords) -> Option<Finding> {
-    (run.is_adaptive && in_queue > run.limits.scan).then(|| Finding {
-        severity: Severity::Error,
-        check: FindingCode::ReturnsUnseen.to_string(),
-        message: format!(
-            "an adaptive replay must read the whole {queue} to see the {messages} that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
-        , messages = words.messages, queue = words.queue),
-    })
+    let BrokerWords { queue, messages, .. } = words;
+    let message = format!(
+        "an adaptive replay must read the whole {queue} to see the {messages} that fail again: raise {} above {in_queue}",
+        run.names.name(NamedSetting::SCAN_LIMIT)
+    );
+    (run.is_adaptive && in_queue > run.limits.scan)
+        .then(|| Finding::error(FindingCode::ReturnsUnseen, message))
 }
 
 /// Recovery needs no warning, because its next replay continues.
 pub(super) fn check_deadline(run: &RunSettings, shown: &ReplayPlan, words: BrokerWords) -> Option<Finding> {
     let expected = shown.expected_duration?.to_std();
-    (expected > run.limits.deadline && run.criteria.recovery.is_none()).then(|| Finding {
-        severity: Severity::Warning,
-        check: FindingCode::DeadlineTooShort.to_string(),
-        message: format!(
-            "the deadline ends the replay before all {} have moved: set {} to {}, or raise the rate",
-            words.messages,
-            run.names.name(NamedSetting::DEADLINE),
-            sufficient_deadline(expected)
-        ),
+    (expected > run.limits.deadline && run.criteria.recovery.is_none()).then(|| {
+        Finding::warning(
+            FindingCode::DeadlineTooShort,
+            format!(
+                "the deadline ends the replay before all {} have moved: set {} to {}, or raise the rate",
+                words.messages,
+                run.names.name(NamedSetting::DEADLINE),
+                sufficient_deadline(expected)
+            ),
+        )
     })
 }
 
 /// Adds the notes about the routes of the replayed queue, each before the other findings of its severity.
 pub(super) fn add_route_findings(findings: &mut Vec<Finding>, counter: &SelectionCounter, queue: &str) {
-    for note in counter.route_notes(queue) {
-        let severity = if note.is_warning { Severity::Warning } else { Severity::Info };
-        let finding =
-            Finding { severity, check: note.check.to_string(), message: cut(&note.message, MAX_FINDING) };
+    for finding in counter.route_notes(queue) {
         insert_by_severity(findings, finding);
     }
 }
@@ -79,14 +72,6 @@ pub(super) fn insert_by_severity(findings: &mut Vec<Finding>, finding: Finding) 
     findings.insert(position.unwrap_or(findings.len()), finding);
 }
 
-pub(super) fn routing_key_finding(problem: &str) -> Finding {
-    Finding {
-        severity: Severity::Warning,
-        check: FindingCode::RoutingKeyReplaced.to_string(),
-        message: cut(problem, MAX_FINDING),
-    }
-}
-
 /// Names the queue that keeps the originals. The finding is an error if that queue may lose them. `routes` are the
 /// queues that the target reaches, and `problem` is the broker's.
 pub(in crate::replay_worker) fn check_originals(
@@ -96,38 +81,26 @@ pub(in crate::replay_worker) fn check_originals(
     words: BrokerWords,
 ) -> Option<Finding> {
     let queue = run.originals_queue()?;
-    let finding = |severity, check: FindingCode, message: String| Finding {
-        severity,
-        check: check.to_string(),
-        message: cut(&message, MAX_FINDING),
-    };
     let is_target = routes
         .contains(queue)
         .then(|| format!("is also the target: correct {}", run.names.full_name(NamedSetting::TO)));
     Some(match problem.or(is_target.as_deref()) {
-        Some(why) => finding(
-            Severity::Error,
+        Some(why) => Finding::error(
             FindingCode::OriginalsQueue,
             format!("the {} for the originals, {queue:?}, {why}", words.queue),
         ),
-        None if run.edits_messages() => finding(
-            Severity::Info,
+        None if run.edits_messages() => Finding::info(
             FindingCode::Edit,
             format!("the {} are edited, and {queue:?} keeps their originals", words.messages),
         ),
-        None => {
-            finding(Severity::Info, FindingCode::OriginalsKept, describe_kept_originals(run, queue, words))
-        }
+        None => Finding::info(FindingCode::OriginalsKept, describe_kept_originals(run, queue, words)),
     })
 }
 
 fn describe_kept_originals(run: &RunSettings, queue: &str, words: BrokerWords) -> String {
     let retention = run.edit.as_ref().and_then(|edit| edit.retention);
     let retention = retention.map(|time| format!(" for {}", names::duration(millis(time).cast_signed())));
-    cut(
-        &format!("{queue:?} keeps the originals of the {}{}", words.messages, retention.unwrap_or_default()),
-        MAX_FINDING,
-    )
+    format!("{queue:?} keeps the originals of the {}{}", words.messages, retention.unwrap_or_default())
 }
 
 /// An archive keeps the messages of a discard without a cluster, and a ledger only hides them.
@@ -138,14 +111,12 @@ pub(crate) fn check_discard(run: &RunSettings, broker: Capabilities) -> Option<F
         BrokerKind::Nats => "export them first",
         BrokerKind::Kafka => return None,
     };
-    (run.target == ReplayTarget::Discard && run.originals_queue().is_none()).then(|| Finding {
-        severity: Severity::Warning,
-        check: FindingCode::NoCopyKept.to_string(),
-        message: format!(
-            "the {} are deleted permanently, and no copy is kept from which to undo that: to keep one, {remedy}",
-            broker.words.messages
-        ),
-    })
+    let message = format!(
+        "the {} are deleted permanently, and no copy is kept from which to undo that: to keep one, {remedy}",
+        broker.words.messages
+    );
+    (run.target == ReplayTarget::Discard && run.originals_queue().is_none())
+        .then(|| Finding::warning(FindingCode::NoCopyKept, message))
 }
 
 /// Why the run must end: its plan names a queue for the originals that the pipeline no longer uses.
@@ -174,10 +145,7 @@ pub(in crate::replay_worker) fn check_planned_originals(
 }
 
 /// Without exchanges, only the dead letters themselves show that their queue is shared.
-pub(super) fn check_assumed_origin(
-    counter: &SelectionCounter,
-    run: &RunSettings,
-) -> Option<PreflightFinding> {
+pub(super) fn check_assumed_origin(counter: &SelectionCounter, run: &RunSettings) -> Option<Finding> {
     let broker = counter.broker.capabilities();
     let counts = counter.counts();
     let criteria = &run.criteria;
@@ -193,7 +161,7 @@ pub(super) fn check_assumed_origin(
         broker.words.queues, broker.words.queue, broker.words.messages
     );
     (is_shared && counts.assumed_own > 0 && !selects_own)
-        .then(|| PreflightFinding::error(FindingCode::QueueAssumed, message))
+        .then(|| Finding::error(FindingCode::QueueAssumed, message))
 }
 
 pub(super) fn estimated_depth_finding(words: BrokerWords) -> Finding {
@@ -201,5 +169,5 @@ pub(super) fn estimated_depth_finding(words: BrokerWords) -> Finding {
         "only the named {} were read, so the count of the {} is an upper bound",
         words.messages, words.queue
     );
-    Finding { severity: Severity::Info, check: FindingCode::DepthEstimated.to_string(), message }
+    Finding::info(FindingCode::DepthEstimated, message)
 }

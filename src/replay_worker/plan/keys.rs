@@ -3,12 +3,12 @@
 use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::key_findings::KeyFindings;
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::settings::RunSettings;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
 use super::findings::insert_by_severity;
-use crate::resources::{Finding, PlannedKeys, ReplayOperation, ReplayPlan};
+use crate::resources::{PlannedKeys, ReplayOperation};
 
 /// Neither the order nor newer records concern a discard, unless it selects by them.
 pub(crate) fn needs_history(run: &RunSettings) -> bool {
@@ -27,13 +27,9 @@ pub(super) fn key_findings<'a>(counter: &'a SelectionCounter, run: &RunSettings)
 }
 
 /// A compacted target loses nothing by a record that is not outdated.
-pub(super) fn revise_compacted_target(
-    found: &mut [PreflightFinding],
-    keys: &KeyFindings<'_>,
-    routes: &[String],
-) {
-    let is_refusal = |finding: &&mut PreflightFinding| {
-        finding.check == FindingCode::TargetCompacted && finding.severity == PreflightSeverity::Error
+pub(super) fn revise_compacted_target(found: &mut [Finding], keys: &KeyFindings<'_>, routes: &[String]) {
+    let is_refusal = |finding: &&mut Finding| {
+        finding.code == FindingCode::TargetCompacted && finding.severity == Severity::Error
     };
     if let ([topic], Some(refusal)) = (routes, found.iter_mut().find(is_refusal))
         && let Some(revised) = keys.check_compacted_target(topic)
@@ -42,14 +38,17 @@ pub(super) fn revise_compacted_target(
     }
 }
 
-pub(super) fn add_keys(shown: &mut ReplayPlan, keys: &KeyFindings<'_>) {
-    shown.keys = Some(PlannedKeys {
+pub(super) fn add_key_findings(findings: &mut Vec<Finding>, keys: &KeyFindings<'_>) {
+    for finding in keys.list().into_iter().rev() {
+        insert_by_severity(findings, finding);
+    }
+}
+
+pub(super) fn to_planned_keys(keys: &KeyFindings<'_>) -> PlannedKeys {
+    PlannedKeys {
         outdated: keys.counts.outdated.cast_signed(),
         unknown: keys.counts.unknown().cast_signed(),
         following: keys.counts.following.cast_signed(),
         traced: keys.counts.traced.cast_signed(),
-    });
-    for finding in keys.list().into_iter().rev() {
-        insert_by_severity(&mut shown.findings, Finding::of(&finding));
     }
 }

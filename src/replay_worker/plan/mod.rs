@@ -17,7 +17,7 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::duration::guard_waits;
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, PlannedMessages};
-use redrive_replay::plan::preflight::{PlannedRead, PreflightFinding, with_message_findings};
+use redrive_replay::plan::preflight::{PlannedRead, with_message_findings};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::plan::{self, PlannedReplay};
 use redrive_replay::selection::classifier::ReplayClassifier;
@@ -26,6 +26,7 @@ use redrive_replay::selection::message_groups::GroupScope;
 use redrive_replay::selection::{CompiledSelection, ExpressionError};
 use redrive_replay::settings::{ReplayTarget, RunFence};
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
@@ -33,17 +34,17 @@ use self::failing_causes::check_failing_causes;
 pub(crate) use self::findings::check_discard;
 use self::findings::{
     add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_deadline,
-    check_originals, routing_key_finding,
+    check_originals, estimated_depth_finding,
 };
 pub(crate) use self::keys::needs_history;
-use self::keys::{add_keys, key_findings, revise_compacted_target};
+use self::keys::{add_key_findings, key_findings, revise_compacted_target, to_planned_keys};
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
 use super::keys::{HistoryRead, scan_in_key_order};
 use crate::brokers::interface::{
     CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
 };
-use crate::resources::{Duration, Finding, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
+use crate::resources::{Duration, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
 
 /// The room for findings that are added to those of the preflight checks.
 const LATER_FINDINGS: usize = 8;
@@ -178,6 +179,23 @@ pub(crate) async fn complete_plan(
     let hashed = with_message_findings(found.hashed, read, run.asked, counts.as_ref(), run.names);
     let RunSettings { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
+    let mut planned = PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts);
+    let findings = &mut planned.findings;
+    findings.retain(|finding| is_shown(finding.code, run));
+    keys.iter().for_each(|keys| add_key_findings(findings, keys));
+    if let Some(counted) = &counted {
+        add_route_findings(findings, &counted.counter, &run.from);
+        findings.extend(counted.counter.selection_findings());
+    }
+    findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
+    // A log that seeks reads only the named records, and those that arrive later.
+    let to_read = queue.ready().unwrap_or(u64::MAX).min(planned.in_queue);
+    findings.splice(..0, check_adaptive_reach(run, to_read, words));
+    findings.extend(failing);
+    findings.extend(queue.is_depth_estimated().then(|| estimated_depth_finding(words)));
+    findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
+    findings
+        .extend(found.routing_key_problem.map(|why| Finding::warning(FindingCode::RoutingKeyReplaced, why)));
     let mut shown = ReplayPlan {
         settings_hash: Some(settings_hash(run)),
         framework_hash: run.frameworks.custom_hash(),
@@ -185,29 +203,19 @@ pub(crate) async fn complete_plan(
         is_edit: run.edits_messages(),
         made: Time(made),
         end_offsets: queue.end_offsets().map(Into::into),
-        ..PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts).into()
+        keys: keys.as_ref().map(to_planned_keys),
+        ..planned.into()
     };
-    hide_findings(&mut shown, run);
-    keys.iter().for_each(|keys| add_keys(&mut shown, keys));
-    if let Some(counted) = &counted {
-        add_route_findings(&mut shown.findings, &counted.counter, &run.from);
-        shown.findings.extend(counted.counter.selection_findings().iter().map(Finding::of));
+    if is_discard {
+        shown.colliding_ids = 0;
     }
-    shown.findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
-    // A log that seeks reads only the named records, and those that arrive later.
-    let to_read = queue.ready().unwrap_or(u64::MAX).min(shown.in_queue.unsigned_abs());
-    shown.findings.splice(..0, check_adaptive_reach(run, to_read, words));
-    shown.findings.extend(failing);
-    shown.findings.extend(queue.is_depth_estimated().then(|| findings::estimated_depth_finding(words)));
-    shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
-    shown.findings.extend(found.routing_key_problem.as_deref().map(routing_key_finding));
     let Some(CountedSelection { counter, coverage }) = counted else {
         return Ok(NewPlan { shown, messages: None });
     };
     shown.expected_duration =
         shown.expected_duration.map(|paced| add_guard_waits(paced, run, check, &counter));
-    shown.findings.extend(check_deadline(run, &shown, words));
-    shown.findings.extend(check_coverage(&coverage, &shown, words));
+    shown.add_findings(check_deadline(run, &shown, words));
+    shown.add_findings(check_coverage(&coverage, &shown, words));
     if let Some(names) = counter.groups.planned_names() {
         let groups = counter.groups.to_stored_list();
         shown.bind_to_groups(&groups, &names);
@@ -218,17 +226,15 @@ pub(crate) async fn complete_plan(
     Ok(NewPlan { shown, messages: messages.map(Arc::new) })
 }
 
-/// The hash includes these findings, so that approvals stay valid across an upgrade.
-fn hide_findings(shown: &mut ReplayPlan, run: &RunSettings) {
-    shown.findings.retain(|finding| finding.check != FindingCode::KeyOrder);
-    // These replays start a consumer, instead of waiting for one.
-    if run.criteria.recovery.is_some() || run.wakes_consumers {
-        shown.findings.retain(|finding| finding.check != FindingCode::TargetNoConsumers);
-    }
-    // A discard writes no ids.
-    if run.target == ReplayTarget::Discard {
-        shown.findings.retain(|finding| finding.check != FindingCode::CollidingIds);
-        shown.colliding_ids = 0;
+/// The hash includes the hidden findings too, so that approvals stay valid across an upgrade.
+fn is_shown(code: FindingCode, run: &RunSettings) -> bool {
+    match code {
+        FindingCode::KeyOrder => false,
+        // These replays start a consumer, instead of waiting for one.
+        FindingCode::TargetNoConsumers => run.criteria.recovery.is_none() && !run.wakes_consumers,
+        // A discard writes no ids.
+        FindingCode::CollidingIds => run.target != ReplayTarget::Discard,
+        _ => true,
     }
 }
 
@@ -250,11 +256,7 @@ fn add_guard_waits(
     Duration::from_secs((paced.to_std() + waits).as_secs().cast_signed())
 }
 
-fn check_selection(
-    counter: &SelectionCounter,
-    run: &RunSettings,
-    ready: Option<u64>,
-) -> Vec<PreflightFinding> {
+fn check_selection(counter: &SelectionCounter, run: &RunSettings, ready: Option<u64>) -> Vec<Finding> {
     let mut findings = counter.findings(ready, &run.criteria, run.names);
     findings.extend(counter.check_settings(&run.target, run.edit.as_ref(), &run.rewriting));
     findings.extend(check_assumed_origin(counter, run));

@@ -8,11 +8,12 @@ use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::{PlannedFacts, RunSettings};
 use redrive_replay::settings::ReplayTarget;
+use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 
 use super::LATER_FINDINGS;
 use crate::brokers::interface::Broker;
-use crate::resources::{MAX_PLAN_ITEMS, ReplayPlan, Severity};
+use crate::resources::{MAX_PLAN_ITEMS, ReplayPlan};
 
 /// Everything about a replay that does not change while a worker runs.
 pub(crate) struct WorkerPlan {
@@ -50,7 +51,7 @@ impl WorkerPlan {
                 Some(self.run.limits.messages.map_or(planned, |limit| limit.min(planned)));
         }
         let allows_compaction = self.shown.findings.iter().any(|finding| {
-            finding.check == FindingCode::TargetCompacted && finding.severity == Severity::Info
+            finding.code == FindingCode::TargetCompacted && finding.severity == Severity::Info
         });
         if allows_compaction {
             self.run.outdated = OutdatedSelector::Exclude;
@@ -73,7 +74,7 @@ impl WorkerPlan {
             targets: routes.clone(),
             findings: findings
                 .iter()
-                .map(|finding| (finding.check.clone(), finding.message.clone()))
+                .map(|finding| (finding.code.as_str().to_owned(), finding.message.clone()))
                 .collect(),
         })
     }

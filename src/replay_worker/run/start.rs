@@ -1,15 +1,15 @@
 //! Decides whether a run may start or continue. Hours may have passed since its plan. Pure.
 
 use redrive_replay::exits::ExitKind;
-use redrive_replay::plan::preflight::PreflightSeverity;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use crate::brokers::interface::Transfer;
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
 use crate::resources::conditions::cut;
-use crate::resources::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
+use crate::resources::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
 
 /// Why the first message must not move. A run that has started continues.
 pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
@@ -38,7 +38,7 @@ fn refuse_leased_run(plan: &WorkerPlan) -> Option<String> {
 fn refuse_full_queue(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
     let risk = transfer.facts().full_queue.as_ref().filter(|_| plan.shown.matching > 0)?;
     let finding = risk.to_finding(skips_messages(plan), &plan.run.accepted_losses)?;
-    (finding.severity == PreflightSeverity::Error).then_some(finding.message)
+    finding.is_error().then_some(finding.message)
 }
 
 /// Whether the run must leave room in its queue for the duplicates of an interruption.
@@ -57,7 +57,7 @@ pub(super) fn refuse_originals(plan: &WorkerPlan, transfer: &dyn Transfer) -> Op
     let words = plan.broker.capabilities().words;
     let facts = transfer.facts();
     let finding = check_originals(&plan.run, &facts.routes, facts.originals_problem, words);
-    let error = finding.filter(|finding| finding.severity == Severity::Error).map(|finding| finding.message);
+    let error = finding.filter(Finding::is_error).map(|finding| finding.message);
     error.or_else(|| check_planned_originals(&plan.run, &plan.shown, words))
 }
 

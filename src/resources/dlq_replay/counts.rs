@@ -26,9 +26,9 @@ impl ReplayProgress {
 }
 
 impl ReplayPlan {
-    /// The message of the finding with this name.
+    /// The message of the finding with this code.
     pub fn finding(&self, code: FindingCode) -> Option<&str> {
-        self.findings.iter().find(|finding| finding.check == code).map(|finding| finding.message.as_str())
+        self.findings.iter().find(|finding| finding.code == code).map(|finding| finding.message.as_str())
     }
 
     /// Messages of the queue that are not selected.
@@ -58,7 +58,7 @@ impl DlqReplay {
         Some(self.status.as_ref()?.plan.as_ref()?.matching)
     }
 
-    /// The message of the plan's finding with this name.
+    /// The message of the plan's finding with this code.
     #[must_use]
     pub fn finding(&self, code: FindingCode) -> Option<&str> {
         self.plan()?.finding(code)

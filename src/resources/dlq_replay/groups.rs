@@ -2,10 +2,11 @@
 
 use redrive_replay::plan::hash;
 use redrive_replay::plan::messages::PlannedMessages;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use super::plan::MAX_FINDING;
-use super::{Finding, ReplayPlan, Severity};
+use super::ReplayPlan;
+use super::stored_finding::MAX_FINDING;
 use crate::resources::conditions::cut;
 
 impl ReplayPlan {
@@ -20,11 +21,7 @@ impl ReplayPlan {
             "the plan covers these message groups ({} in all), each in its order and up to the cut-off, {made}: {names}. Their digest is {digest}",
             list.count()
         );
-        self.findings.push(Finding {
-            severity: Severity::Info,
-            check: FindingCode::MessageGroups.to_string(),
-            message,
-        });
+        self.add_findings([Finding::info(FindingCode::MessageGroups, message)]);
     }
 
     pub(crate) fn moves_groups(&self) -> bool {

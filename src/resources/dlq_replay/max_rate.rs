@@ -1,8 +1,9 @@
 //! The pipeline's `maxRate` caps the rate of a replay, before and during its run.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use super::{DlqReplay, DlqReplaySpec, Finding, Severity};
+use super::{DlqReplay, DlqReplaySpec};
 use crate::resources::{ReplayPolicy, RetryPipeline};
 
 impl DlqReplaySpec {
@@ -23,13 +24,12 @@ impl DlqReplay {
         let words = pipeline.spec.broker.capabilities().words;
         let most = pipeline.spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let rate = self.spec.rate().filter(|rate| *rate > most)?;
-        Some(Finding {
-            severity: Severity::Warning,
-            check: FindingCode::RateCapped.to_string(),
-            message: format!(
+        Some(Finding::warning(
+            FindingCode::RateCapped,
+            format!(
                 "the replay moves at most {most} {} per second: for {rate}, raise replayPolicy.maxRate in the pipeline",
                 words.messages
             ),
-        })
+        ))
     }
 }

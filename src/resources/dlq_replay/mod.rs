@@ -19,6 +19,7 @@ mod run;
 mod stage;
 mod status;
 mod stayed;
+mod stored_finding;
 
 pub use accepted_loss::AcceptedLoss;
 pub use account::MAX_ACCOUNT_FIELD;
@@ -27,7 +28,7 @@ pub use cause_result::CauseResult;
 pub use derived_pace::sufficient_deadline;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 use kube::CustomResource;
-pub use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
+pub use plan::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
 pub use release::AfterRelease;
 pub use run::RunName;
 pub use run::numbers::MAX_RATE;
@@ -37,6 +38,7 @@ use serde::{Deserialize, Serialize};
 pub use stage::StageFields;
 pub use status::*;
 pub use stayed::{StayReason, StayedMessages};
+pub use stored_finding::{StoredCode, StoredFinding};
 
 use super::conditions::{Condition, ReplayCondition, ReplayReason};
 use super::selection::{Selection, deserialize_selection};

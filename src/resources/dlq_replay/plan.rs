@@ -5,14 +5,14 @@ use redrive_replay::cause::sketch::TopValues;
 use redrive_replay::cause::{CauseSummary, VariantSummary, cause_of_id};
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES, PlannedMessages};
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::{PlannedReplay, hash};
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::words::BrokerWords;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
 use super::{
-    Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, Severity,
+    Bucket, CauseCount, ExactPlan, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, StoredFinding,
     VariantCount,
 };
 use crate::resources::conditions::{cut, now};
@@ -26,8 +26,6 @@ pub const MAX_PLAN_VALUE: usize = 255;
 
 /// The longest summary of a cause, in bytes.
 pub const MAX_SUMMARY: usize = 128;
-/// The longest text of a finding, in bytes.
-pub const MAX_FINDING: usize = 1_024;
 
 impl From<PlannedReplay> for ReplayPlan {
     fn from(plan: PlannedReplay) -> Self {
@@ -55,7 +53,7 @@ impl From<PlannedReplay> for ReplayPlan {
             causes: cause_counts(&summary.histogram.causes),
             variants: summary.variants.iter().map(VariantCount::from).collect(),
             histogram: (summary.matching > 0).then(|| histogram(&summary)),
-            findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(Finding::of).collect(),
+            findings: plan.findings.into_iter().take(MAX_PLAN_ITEMS).map(StoredFinding::from).collect(),
             expected_duration: plan.expected.map(|time| {
                 // In whole seconds, at least one.
                 Duration::from_secs(i64::try_from(time.as_secs().max(1)).unwrap_or(i64::MAX))
@@ -77,6 +75,17 @@ impl From<PlannedOffsets> for EndOffsets {
 }
 
 impl ReplayPlan {
+    pub(crate) fn add_findings(&mut self, findings: impl IntoIterator<Item = Finding>) {
+        self.findings.extend(findings.into_iter().map(StoredFinding::from));
+    }
+
+    /// Makes the finding with this code an error, with the message that `explain` builds from its own.
+    pub(crate) fn refuse_for(&mut self, code: FindingCode, explain: impl FnOnce(&str) -> String) {
+        if let Some(finding) = self.findings.iter_mut().find(|finding| finding.code == code) {
+            *finding = Finding::error(code, explain(&finding.message)).into();
+        }
+    }
+
     /// Whether an error has ended the plan before it counted its selection. `matching` is then no count.
     pub(crate) fn is_uncounted(&self) -> bool {
         let has_error = self.findings.iter().any(|finding| finding.severity == Severity::Error);
@@ -106,11 +115,7 @@ impl ReplayPlan {
             (Some(_), _) => {}
             (None, Some(ReplayOperation::Discard)) => {
                 let message = format!("a discard needs a plan that names each {}, but {why}", words.message);
-                self.findings.push(Finding {
-                    severity: Severity::Error,
-                    check: FindingCode::DiscardTooLarge.to_string(),
-                    message,
-                });
+                self.add_findings([Finding::error(FindingCode::DiscardTooLarge, message)]);
             }
             (None, _) => self.use_cut_off(&why, words),
         }
@@ -125,11 +130,7 @@ impl ReplayPlan {
             self.made.0,
             messages = words.messages
         );
-        self.findings.push(Finding {
-            severity: Severity::Warning,
-            check: FindingCode::CutOff.to_string(),
-            message,
-        });
+        self.add_findings([Finding::warning(FindingCode::CutOff, message)]);
     }
 }
 
@@ -177,20 +178,6 @@ impl VariantCount {
 /// Converts seconds since 1970 to a timestamp.
 pub fn timestamp(seconds: u64) -> Option<Timestamp> {
     Timestamp::from_second(i64::try_from(seconds).ok()?).ok()
-}
-
-impl Finding {
-    pub(crate) fn of(found: &PreflightFinding) -> Self {
-        Self {
-            severity: match found.severity {
-                PreflightSeverity::Info => Severity::Info,
-                PreflightSeverity::Warning => Severity::Warning,
-                PreflightSeverity::Error => Severity::Error,
-            },
-            check: found.check.to_owned(),
-            message: cut(&found.message, MAX_FINDING),
-        }
-    }
 }
 
 fn histogram(summary: &SelectionCounts) -> Histogram {

@@ -9,6 +9,7 @@ use super::super::{Condition, Duration, ReplayOperation, Time, is_false, schema}
 use super::cause_result::CauseResult;
 use super::stage::StageFields;
 use super::stayed::StayedMessages;
+use super::stored_finding::StoredFinding;
 
 /// The status of a replay, written by the operator and the replay worker.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -189,7 +190,7 @@ pub struct ReplayPlan {
     /// What the checks found.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "atomic"))]
-    pub findings: Vec<Finding>,
+    pub findings: Vec<StoredFinding>,
     /// The expected duration at the configured pace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_duration: Option<Duration>,
@@ -331,31 +332,6 @@ pub struct HeaderBuckets {
     /// Its values.
     #[schemars(length(max = 21), extend("x-kubernetes-list-type" = "atomic"))]
     pub values: Vec<Bucket>,
-}
-
-/// What a check before the start found.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Finding {
-    /// Info, Warning, or Error (the replay can't start).
-    pub severity: Severity,
-    /// Which check, such as `TargetDropsHead`.
-    #[schemars(length(max = 64))]
-    pub check: String,
-    /// What it found, and what to do.
-    #[schemars(length(max = 1_024))]
-    pub message: String,
-}
-
-/// The severity of a finding.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-pub enum Severity {
-    /// For information.
-    Info,
-    /// Risky, but the requester's decision.
-    Warning,
-    /// It can't start.
-    Error,
 }
 
 /// The fence: the end marker of a replay. Messages that arrive later are not part of it.

@@ -1,6 +1,7 @@
 //! The durability of the audit topic.
 
 use redrive_testkit::kafka::Kafka;
+use redrive_topology::finding_code::FindingCode;
 
 use super::endpoint;
 use crate::brokers::address_guard::AddressGuard;
@@ -20,5 +21,5 @@ async fn audit_topic_is_created_on_one_node_and_reported_if_it_is_less_durable()
     assert_eq!(audit.compare_durability().await.unwrap(), None);
 
     kafka.set_config(&name, "unclean.leader.election.enable", "true").await;
-    assert_eq!(audit.compare_durability().await.unwrap().unwrap().check, "TopicLessDurable");
+    assert_eq!(audit.compare_durability().await.unwrap().unwrap().code, FindingCode::TopicLessDurable);
 }

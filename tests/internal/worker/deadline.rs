@@ -27,7 +27,7 @@ async fn long_replay_either_completes_or_was_planned_with_a_warning(
         direct.replay.extend_deadlines();
     }
     let plan = direct.replay.parts[0].replay.status.clone().unwrap().plan.unwrap();
-    let has_warning = plan.findings.iter().any(|finding| finding.check == FindingCode::DeadlineTooShort);
+    let has_warning = plan.findings.iter().any(|finding| finding.code == FindingCode::DeadlineTooShort);
 
     let parts = direct.run().await;
 

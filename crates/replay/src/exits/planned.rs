@@ -18,7 +18,7 @@ impl PlannedRoutes {
     fn texts<'a>(&'a self, checks: &'a [FindingCode]) -> impl Iterator<Item = &'a str> {
         self.findings
             .iter()
-            .filter(|(check, _)| checks.iter().any(|code| check == code))
+            .filter(|(check, _)| checks.iter().any(|code| check == code.as_str()))
             .map(|(_, text)| text.as_str())
     }
 

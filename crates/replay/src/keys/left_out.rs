@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::state::{KeyState, UnknownReason};
@@ -30,7 +31,7 @@ impl LeftOutRecords {
         }
     }
 
-    pub(crate) fn describe(&self) -> Vec<(FindingCode, String)> {
+    pub(crate) fn findings(&self) -> Vec<Finding> {
         let outdated = match self.outdated {
             0 => None,
             1 => Some("1 record is left out, because its key has a newer record".to_owned()),
@@ -46,6 +47,6 @@ impl LeftOutRecords {
             )
         });
         let texts = [(FindingCode::OutdatedLeftOut, outdated), (FindingCode::OutdatedUnknown, unknown)];
-        texts.into_iter().filter_map(|(check, text)| Some((check, text?))).collect()
+        texts.into_iter().filter_map(|(code, text)| Some(Finding::warning(code, text?))).collect()
     }
 }

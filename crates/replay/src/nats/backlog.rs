@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::format::{ConsumerInfo, ConsumerName, NatsTime, StreamInfo};
-use crate::plan::preflight::PreflightFinding;
 
 /// How long a message can take to reach the stream of recent messages.
 pub const MAX_REPUBLISH_LAG: Duration = Duration::from_secs(5);
@@ -33,7 +33,7 @@ pub struct ConsumerBacklog<'a> {
 
 impl ConsumerBacklog<'_> {
     /// The texts have no counts, so they are fit for conditions.
-    pub fn check(&self, name: &ConsumerName) -> Option<PreflightFinding> {
+    pub fn check(&self, name: &ConsumerName) -> Option<Finding> {
         let recent = name.recent_stream();
         let message = if self.lacks_copies() {
             format!(
@@ -48,7 +48,7 @@ impl ConsumerBacklog<'_> {
                 self.find_near_limit()?
             )
         };
-        Some(PreflightFinding::warning(FindingCode::BacklogOutrunsCopies, message))
+        Some(Finding::warning(FindingCode::BacklogOutrunsCopies, message))
     }
 
     fn age(&self) -> Duration {
@@ -80,14 +80,14 @@ impl ConsumerBacklog<'_> {
     }
 }
 
-pub fn unknown_backlog_finding(name: &ConsumerName) -> PreflightFinding {
+pub fn unknown_backlog_finding(name: &ConsumerName) -> Finding {
     let message = format!(
         "it is unknown whether the messages that wait for consumer {name} have a copy: check that the user can read \
          the streams {} and {}",
         name.stream(),
         name.recent_stream()
     );
-    PreflightFinding::warning(FindingCode::BacklogUnknown, message)
+    Finding::warning(FindingCode::BacklogUnknown, message)
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! What an application's stream and consumer can lose before the collector has copied it.
 
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
 use crate::nats::format::desired::{republished_subject, republishes_to_redrive};
@@ -7,7 +8,6 @@ use crate::nats::format::{
     ConsumerAckPolicy, ConsumerConfig, ConsumerName, NatsVersion, StreamConfig, StreamDiscard,
     StreamRetention, StreamStorage,
 };
-use crate::plan::preflight::{PreflightFinding, PreflightSeverity};
 
 /// The server's default, in nanoseconds.
 const DEFAULT_ACK_WAIT: i64 = 30_000_000_000;
@@ -27,7 +27,7 @@ pub fn loss_findings(
     stream: &StreamConfig,
     consumer: &ConsumerConfig,
     keep_terminated: KeepTerminated,
-) -> Vec<PreflightFinding> {
+) -> Vec<Finding> {
     let findings = [
         check_ack_policy(name, consumer),
         check_terminated(name, stream, keep_terminated),
@@ -39,45 +39,41 @@ pub fn loss_findings(
 }
 
 /// A stream that deletes terminated messages does no harm while its consumer terminates none.
-pub fn weigh_by_losses(findings: &mut [PreflightFinding], stream: &StreamConfig, lost: u64) {
+pub fn weigh_by_losses(findings: &mut [Finding], stream: &StreamConfig, lost: u64) {
     if lost == 0 && !stream.deletes_exhausted() {
         for finding in
-            findings.iter_mut().filter(|finding| finding.check == FindingCode::TerminatedMessagesLost)
+            findings.iter_mut().filter(|finding| finding.code == FindingCode::TerminatedMessagesLost)
         {
-            finding.severity = PreflightSeverity::Info;
+            finding.severity = Severity::Info;
         }
     }
 }
 
 /// For one of Redrive's own streams.
-pub fn check_size(config: &StreamConfig) -> Option<PreflightFinding> {
+pub fn check_size(config: &StreamConfig) -> Option<Finding> {
     let message = format!(
         "stream {} has no max_bytes, and can fill the account: apply the pipeline again, if necessary after a replay",
         config.name
     );
-    (config.max_bytes <= 0).then(|| PreflightFinding::info(FindingCode::StreamUnlimited, message))
+    (config.max_bytes <= 0).then(|| Finding::info(FindingCode::StreamUnlimited, message))
 }
 
-pub fn check_version(
-    name: &ConsumerName,
-    stream: &StreamConfig,
-    version: NatsVersion,
-) -> Option<PreflightFinding> {
+pub fn check_version(name: &ConsumerName, stream: &StreamConfig, version: NatsVersion) -> Option<Finding> {
     let message = format!(
         "on this server, the replicated work queue {} can delete a message that has used up its deliveries before Redrive copies it: upgrade to 2.12.9, 2.14.1 or later",
         name.stream()
     );
     let is_affected = stream.retention == StreamRetention::WorkQueue && stream.num_replicas > 1;
     (is_affected && version.loses_exhausted())
-        .then(|| PreflightFinding::warning(FindingCode::TerminatedMessagesLost, message))
+        .then(|| Finding::warning(FindingCode::TerminatedMessagesLost, message))
 }
 
-pub fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+pub fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<Finding> {
     (consumer.ack_policy != ConsumerAckPolicy::Explicit).then(|| {
         let message = format!(
             "consumer {name} does not acknowledge single messages: recreate it with ack_policy explicit"
         );
-        PreflightFinding::error(FindingCode::AckPolicy, message)
+        Finding::error(FindingCode::AckPolicy, message)
     })
 }
 
@@ -85,7 +81,7 @@ fn check_terminated(
     name: &ConsumerName,
     config: &StreamConfig,
     keep_terminated: KeepTerminated,
-) -> Option<PreflightFinding> {
+) -> Option<Finding> {
     let stream = name.stream();
     let mut loss = format!("stream {stream} deletes a terminated message before Redrive can copy it");
     if config.deletes_exhausted() {
@@ -94,11 +90,11 @@ fn check_terminated(
     let republish = format!("make the stream republish \">\" to \"{}\"", republished_subject(name, ">"));
     let lost = |remedy: &str| {
         let message = format!("{loss}: {remedy}");
-        PreflightFinding::warning(FindingCode::TerminatedMessagesLost, message)
+        Finding::warning(FindingCode::TerminatedMessagesLost, message)
     };
     Some(match (&config.retention, keep_terminated) {
         (StreamRetention::Limits, KeepTerminated::Off | KeepTerminated::Interrupted) => return None,
-        (StreamRetention::Limits, KeepTerminated::On) => PreflightFinding::info(
+        (StreamRetention::Limits, KeepTerminated::On) => Finding::info(
             FindingCode::KeepTerminatedUnneeded,
             format!("stream {stream} keeps terminated messages itself, so keepTerminated adds no stream"),
         ),
@@ -107,7 +103,7 @@ fn check_terminated(
         (_, KeepTerminated::Off) => {
             lost(&format!("{OWN_COPY_REMEDY}, or set keepTerminated and {republish}"))
         }
-        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => PreflightFinding::warning(
+        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => Finding::warning(
             FindingCode::RepublishMissing,
             format!("{loss}: for keepTerminated, {republish}"),
         ),
@@ -118,32 +114,32 @@ fn check_terminated(
                  Nats-Expected-* or Nats-Rollup header: for those, {OWN_COPY_REMEDY}",
                 name.recent_stream()
             );
-            PreflightFinding::info(FindingCode::TerminatedMessagesKept, message)
+            Finding::info(FindingCode::TerminatedMessagesKept, message)
         }
     })
 }
 
-fn check_deliveries(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+fn check_deliveries(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<Finding> {
     (consumer.max_deliver <= 0).then(|| {
         let message = format!(
             "consumer {name} redelivers without limit, so only terminated messages become dead letters: set \
              max_deliver, before NATS 2.15 above the deliveries of any message that is failing now"
         );
-        PreflightFinding::warning(FindingCode::UnlimitedDeliveries, message)
+        Finding::warning(FindingCode::UnlimitedDeliveries, message)
     })
 }
 
-fn check_backoff(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+fn check_backoff(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<Finding> {
     let first = consumer.backoff.first().filter(|first| **first < DEFAULT_ACK_WAIT)?;
     let message = format!(
         "the first backoff of consumer {name} replaces its ack_wait, so a handler that takes over {} ms runs twice: \
          make it longer than the slowest handler",
         first / 1_000_000
     );
-    Some(PreflightFinding::warning(FindingCode::ShortBackOff, message))
+    Some(Finding::warning(FindingCode::ShortBackOff, message))
 }
 
-fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<PreflightFinding> {
+fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<Finding> {
     let evicts = config.discard == StreamDiscard::Old;
     let settings = [
         (config.max_age > 0, "max_age"),
@@ -166,7 +162,7 @@ fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<PreflightF
             name.stream(),
             active.join(", ")
         );
-        PreflightFinding::info(FindingCode::StreamLimits, message)
+        Finding::info(FindingCode::StreamLimits, message)
     })
 }
 
@@ -179,7 +175,7 @@ mod tests {
 
     const OFF: KeepTerminated = KeepTerminated::Off;
 
-    fn checks(stream: Value, consumer: Value, keep_terminated: KeepTerminated) -> Vec<&'static str> {
+    fn checks(stream: Value, consumer: Value, keep_terminated: KeepTerminated) -> Vec<FindingCode> {
         let name = ConsumerName::from_queue("S/c").unwrap();
         let findings = loss_findings(
             &name,
@@ -187,7 +183,7 @@ mod tests {
             &from_value(consumer).unwrap(),
             keep_terminated,
         );
-        findings.iter().map(|finding| finding.check).collect()
+        findings.iter().map(|finding| finding.code).collect()
     }
 
     fn republishing(dest: &str, headers_only: bool) -> Value {
@@ -196,16 +192,20 @@ mod tests {
 
     #[rstest]
     #[case(json!({"max_msgs": 5, "discard": "new"}), OFF, None)]
-    #[case(json!({"max_msgs": 5, "discard": "old"}), OFF, Some("StreamLimits"))]
-    #[case(json!({"retention": "interest"}), OFF, Some("TerminatedMessagesLost"))]
-    #[case(json!({"retention": "workqueue"}), OFF, Some("TerminatedMessagesLost"))]
-    #[case(republishing("other.>", false), KeepTerminated::On, Some("RepublishMissing"))]
-    #[case(republishing("redrive.recent.S.>", true), KeepTerminated::On, Some("RepublishMissing"))]
-    #[case(republishing("redrive.recent.S.>", false), KeepTerminated::On, Some("TerminatedMessagesKept"))]
+    #[case(json!({"max_msgs": 5, "discard": "old"}), OFF, Some(FindingCode::StreamLimits))]
+    #[case(json!({"retention": "interest"}), OFF, Some(FindingCode::TerminatedMessagesLost))]
+    #[case(json!({"retention": "workqueue"}), OFF, Some(FindingCode::TerminatedMessagesLost))]
+    #[case(republishing("other.>", false), KeepTerminated::On, Some(FindingCode::RepublishMissing))]
+    #[case(republishing("redrive.recent.S.>", true), KeepTerminated::On, Some(FindingCode::RepublishMissing))]
+    #[case(
+        republishing("redrive.recent.S.>", false),
+        KeepTerminated::On,
+        Some(FindingCode::TerminatedMessagesKept)
+    )]
     fn stream_that_can_lose_messages_is_reported(
         #[case] stream: Value,
         #[case] keep_terminated: KeepTerminated,
-        #[case] expected: Option<&str>,
+        #[case] expected: Option<FindingCode>,
     ) {
         let consumer = json!({"ack_policy": "explicit", "max_deliver": 3});
         assert_eq!(checks(stream, consumer, keep_terminated), Vec::from_iter(expected));
@@ -234,6 +234,9 @@ mod tests {
     #[test]
     fn each_mistake_of_a_consumer_is_reported() {
         let consumer = json!({"ack_policy": "all", "max_deliver": -1, "backoff": [1_000_000_000]});
-        assert_eq!(checks(json!({}), consumer, OFF), ["AckPolicy", "UnlimitedDeliveries", "ShortBackOff"]);
+        assert_eq!(
+            checks(json!({}), consumer, OFF),
+            [FindingCode::AckPolicy, FindingCode::UnlimitedDeliveries, FindingCode::ShortBackOff]
+        );
     }
 }

@@ -251,7 +251,7 @@ fn selection_warns_of_a_path_that_misses_the_payload(#[case] expression: &str, #
     for message in [r#"{"Type":"Order"}"#, r#"{"currency":"EUR"}"#].map(|order| nest(order, &[SNS])) {
         selection.select_next(&ParsedMessage::new(&message), RunFence { count: 2, time: 0 });
     }
-    assert_eq!(selection.warnings(BrokerWords::COMMON).first().map(|warning| warning.check.as_str()), check);
+    assert_eq!(selection.warnings(BrokerWords::COMMON).first().map(|warning| warning.code.as_str()), check);
 }
 
 /// `None` if the message stays.

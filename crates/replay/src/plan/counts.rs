@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::routes::notes::RouteNote;
 
 use super::discarded_groups::DiscardedGroups;
 use super::failure_route::FailureRoute;
-use super::finding::PreflightFinding;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use super::remarks::{self, RemarkCounts};
@@ -69,7 +68,7 @@ pub struct SelectionCounts {
     /// The largest frame of headers, in bytes.
     pub largest_headers: usize,
     /// The finding about the route of messages that fail again, if any.
-    pub failure_route: Option<PreflightFinding>,
+    pub failure_route: Option<Finding>,
     /// Statistics of the selected messages.
     pub histogram: MessageHistogram,
     /// The largest variants of each cause in the histogram that has several.
@@ -274,7 +273,7 @@ impl SelectionCounter {
         target: &ReplayTarget,
         edit: Option<&MessageEdit>,
         rewriting: &Rewriting,
-    ) -> Vec<PreflightFinding> {
+    ) -> Vec<Finding> {
         let names = edit.and_then(|edit| remarks::check_header_names(self.broker, edit));
         remarks::check_function_headers(self.broker, target, edit, rewriting)
             .into_iter()
@@ -308,22 +307,17 @@ impl SelectionCounter {
     }
 
     /// The findings about groups and writers. `ready` is the depth of the queue.
-    pub fn findings(
-        &self,
-        ready: Option<u64>,
-        criteria: &Criteria,
-        names: SettingNames,
-    ) -> Vec<PreflightFinding> {
+    pub fn findings(&self, ready: Option<u64>, criteria: &Criteria, names: SettingNames) -> Vec<Finding> {
         let mut findings = self
             .groups
             .findings(ready.unwrap_or_default().saturating_sub(self.counts.examined), criteria.is_list());
         let split = self.groups.describe_split(names);
-        findings.extend(split.map(|why| PreflightFinding::error(FindingCode::GroupSplit, why)));
+        findings.extend(split.map(|why| Finding::error(FindingCode::GroupSplit, why)));
         if let count @ 1.. = self.classifier.unjudged().without_time
             && self.broker == BrokerKind::Sqs
         {
             let why = criteria.explain_unrecorded_time(self.fence);
-            findings.push(PreflightFinding::warning(
+            findings.push(Finding::warning(
                 FindingCode::UnknownAge,
                 format!("some messages stay, because {why} ({count} in all)"),
             ));
@@ -333,12 +327,8 @@ impl SelectionCounter {
     }
 
     /// What the selection has assumed, or has not found.
-    pub fn selection_findings(&self) -> Vec<PreflightFinding> {
-        let warnings = self.classifier.selection().warnings(self.broker.capabilities().words);
-        warnings
-            .into_iter()
-            .map(|warning| PreflightFinding::warning(warning.check, warning.message))
-            .collect()
+    pub fn selection_findings(&self) -> Vec<Finding> {
+        self.classifier.selection().warnings(self.broker.capabilities().words)
     }
 
     /// Lets a discard continue behind the visible messages of its groups.
@@ -349,7 +339,7 @@ impl SelectionCounter {
         }
     }
 
-    pub fn partial_discard_finding(&self, limit: Option<u64>) -> Option<PreflightFinding> {
+    pub fn partial_discard_finding(&self, limit: Option<u64>) -> Option<Finding> {
         let is_limited = limit.is_some_and(|limit| limit < self.counts.matching);
         self.discarded_groups.finding(self.counts.examined, is_limited, !self.groups.is_empty())
     }
@@ -366,7 +356,7 @@ impl SelectionCounter {
         self.movable.len()
     }
 
-    pub fn route_notes(&self, queue: &str) -> Vec<RouteNote> {
+    pub fn route_notes(&self, queue: &str) -> Vec<Finding> {
         self.classifier.queues().queue_routes().notes(queue)
     }
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use super::finding::PreflightFinding;
 use super::groups::{SeenGroups, VISIBLE_MESSAGES};
 
 #[derive(Default)]
@@ -33,12 +33,7 @@ impl DiscardedGroups {
     }
 
     /// `examined` includes the messages that were counted without their group.
-    pub(super) fn finding(
-        &self,
-        examined: u64,
-        is_limited: bool,
-        covers_unseen: bool,
-    ) -> Option<PreflightFinding> {
+    pub(super) fn finding(&self, examined: u64, is_limited: bool, covers_unseen: bool) -> Option<Finding> {
         let seen: u64 = self.0.values().map(|group| group.seen).sum();
         let may_leave_any = is_limited || seen < examined && !covers_unseen;
         let mut affected = self.0.values().filter(|group| group.discarded > 0);
@@ -50,6 +45,6 @@ impl DiscardedGroups {
                     || group.discarded < group.seen
                     || group.seen >= VISIBLE_MESSAGES && !covers_unseen
             })
-            .then(|| PreflightFinding::warning(FindingCode::GroupPartlyDiscarded, message.to_owned()))
+            .then(|| Finding::warning(FindingCode::GroupPartlyDiscarded, message))
     }
 }

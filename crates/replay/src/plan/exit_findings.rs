@@ -1,21 +1,21 @@
 //! The exits of a target as findings of a plan.
 
+use redrive_topology::finding::Severity::{Error, Info, Warning};
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
-use super::finding::PreflightSeverity::{Error, Info, Warning};
-use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::exits::{ExitEffect, PaceRule, TargetExit, TargetExits, TargetPermit};
 
 /// A finding for each exit that does not simply keep the message, and one if no message may move now.
-pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<PreflightFinding> {
+pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<Finding> {
     let mut findings = Vec::from_iter(exits.exits.iter().filter_map(to_finding));
     match permit {
         TargetPermit::Wait(why) | TargetPermit::Blocked(why) => {
             let message = format!("the replay would wait now, because {why}");
-            findings.push(PreflightFinding::new(Warning, FindingCode::TargetWaits, message));
+            findings.push(Finding::new(Warning, FindingCode::TargetWaits, message));
         }
         TargetPermit::Unsafe(why) if exits.dropping().is_none() => {
-            findings.push(PreflightFinding::new(Error, FindingCode::FailuresDropped, why.clone()));
+            findings.push(Finding::new(Error, FindingCode::FailuresDropped, why.clone()));
         }
         TargetPermit::Allows(_)
         | TargetPermit::Unmeasured(_)
@@ -25,7 +25,7 @@ pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<Prefligh
     findings
 }
 
-fn to_finding(exit: &TargetExit) -> Option<PreflightFinding> {
+fn to_finding(exit: &TargetExit) -> Option<Finding> {
     let TargetExit { cause, repair, check, .. } = exit;
     let (severity, message) = match &exit.effect {
         ExitEffect::Keeps => return None,
@@ -38,11 +38,11 @@ fn to_finding(exit: &TargetExit) -> Option<PreflightFinding> {
             (severity, format!("{cause}, so the replay {pace}: to avoid waits, {repair}"))
         }
     };
-    Some(PreflightFinding::new(severity, *check, message))
+    Some(Finding::new(severity, *check, message))
 }
 
 /// The string follows the words "the replay".
-fn describe_pace(rule: &PaceRule, check: FindingCode) -> (PreflightSeverity, &'static str) {
+fn describe_pace(rule: &PaceRule, check: FindingCode) -> (Severity, &'static str) {
     match rule {
         PaceRule::Room { .. } if check == FindingCode::TargetLimit => (Info, "leaves room in it"),
         PaceRule::Room { .. } => (Warning, "waits before it is full"),

@@ -3,11 +3,10 @@
 use std::collections::HashMap;
 
 use redrive_topology::effective::PolicyIndex;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::Observed;
 use redrive_topology::routes::{DeadLetterRoute, follow};
-
-use super::finding::{PreflightFinding, PreflightSeverity};
 
 /// The maximum number of routing keys whose result is cached.
 const MAX_KEYS: usize = 1_000;
@@ -80,7 +79,7 @@ impl FailureRoute {
 
     /// The finding for the worst destination of the checked messages.
     #[must_use]
-    pub fn finding(&self) -> Option<PreflightFinding> {
+    pub fn finding(&self) -> Option<Finding> {
         let (destination, own_key) = self.worst.as_ref()?;
         let dlq = &self.dlq;
         let (exchange, key) = self.route.clone().unwrap_or_default();
@@ -88,27 +87,27 @@ impl FailureRoute {
         let (severity, check, message) = match destination {
             FailureDestination::DeadLetterQueue => return None,
             FailureDestination::Elsewhere => (
-                PreflightSeverity::Warning,
+                Severity::Warning,
                 FindingCode::FailuresElsewhere,
                 format!(
                     "a message that is rejected again goes to the exchange {exchange:?} with the key {key:?}, and may not reach {dlq:?}: test it with select.limit 1 first"
                 ),
             ),
             FailureDestination::NoRoute => (
-                PreflightSeverity::Info,
+                Severity::Info,
                 FindingCode::NoDeadLetterExchange,
                 format!(
                     "the work queue has no dead-letter exchange: a message that fails again reaches {dlq:?} only if its consumer publishes it there"
                 ),
             ),
             FailureDestination::Dropped => (
-                PreflightSeverity::Error,
+                Severity::Error,
                 FindingCode::FailuresDropped,
                 format!(
                     "a message that is rejected again would be lost, because the exchange {exchange:?} routes the key {key:?} to no queue: bind {dlq:?} with that key, or give the work queue a dead-letter-routing-key by policy"
                 ),
             ),
         };
-        Some(PreflightFinding::new(severity, check, message))
+        Some(Finding::new(severity, check, message))
     }
 }

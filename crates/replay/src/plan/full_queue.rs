@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::ReadFacts;
 
 use super::facts::TargetFacts;
-use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::exits::ExitKind;
 use crate::settings::setting_names::SettingNames;
 
@@ -25,19 +25,14 @@ pub struct FullQueueRisk {
 
 impl FullQueueRisk {
     /// `None` if an interruption loses no message. An accepted risk is a warning, and any other risk an error.
-    pub fn to_finding(
-        &self,
-        skips_messages: bool,
-        accepted: &BTreeSet<ExitKind>,
-    ) -> Option<PreflightFinding> {
+    pub fn to_finding(&self, skips_messages: bool, accepted: &BTreeSet<ExitKind>) -> Option<Finding> {
         if self.is_safe_from_head && !skips_messages {
             return None;
         }
-        let finding =
-            |severity, message| PreflightFinding::new(severity, FindingCode::OriginDropsHead, message);
+        let finding = |severity, message| Finding::new(severity, FindingCode::OriginDropsHead, message);
         Some(match accepted.contains(&ExitKind::DlqOverflow) {
-            true => finding(PreflightSeverity::Warning, self.message.clone()),
-            false => finding(PreflightSeverity::Error, format!("{}: {}", self.message, self.remedy)),
+            true => finding(Severity::Warning, self.message.clone()),
+            false => finding(Severity::Error, format!("{}: {}", self.message, self.remedy)),
         })
     }
 }

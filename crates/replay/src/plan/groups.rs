@@ -5,10 +5,10 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
-use super::finding::PreflightFinding;
 use super::messages::PlannedMessages;
 use crate::message::Message;
 use crate::selection::CompiledSelection;
@@ -168,19 +168,19 @@ impl SeenGroups {
     }
 
     /// `unread` is the difference between the queue's approximate count and the read.
-    pub(super) fn findings(&self, unread: u64, is_list: bool) -> Vec<PreflightFinding> {
+    pub(super) fn findings(&self, unread: u64, is_list: bool) -> Vec<Finding> {
         let staying = [
             (FindingCode::GroupBlocked, self.blocked, BLOCKED_ADVICE),
             (FindingCode::AfterCutOff, self.late, LATE_ADVICE),
         ];
         let staying = staying.into_iter().filter(|(_, count, _)| *count > 0).map(|(check, count, why)| {
-            PreflightFinding::warning(check, format!("some messages {why} ({count} in all)"))
+            Finding::warning(check, format!("some messages {why} ({count} in all)"))
         });
         self.unseen_finding(unread).filter(|_| !is_list).into_iter().chain(staying).collect()
     }
 
     /// A short answer of the broker hides the rest of a group too, and its count can be a minute old.
-    fn unseen_finding(&self, unread: u64) -> Option<PreflightFinding> {
+    fn unseen_finding(&self, unread: u64) -> Option<Finding> {
         let mut open = self.groups.values().filter(|group| group.may_continue());
         open.any(|group| unread > 0 || group.messages >= VISIBLE_MESSAGES).then(|| {
             let others = match self.is_discard {
@@ -197,7 +197,7 @@ impl SeenGroups {
                 "{}. The plan counts only those that it has seen. The others {others}",
                 describe_unseen(unread)
             );
-            PreflightFinding::warning(FindingCode::UnseenMessages, message)
+            Finding::warning(FindingCode::UnseenMessages, message)
         })
     }
 

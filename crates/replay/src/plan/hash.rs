@@ -5,25 +5,19 @@
 
 use std::fmt::Write as _;
 
+use redrive_topology::finding::{Finding, Severity};
 use sha2::{Digest, Sha256};
 
-use super::preflight::{PreflightFinding, PreflightSeverity};
 use crate::settings::{RunCanary, RunGuard, RunPace, RunRamp};
 
 /// The hash: 64 hexadecimal digits. `spec` is the immutable specification in one fixed form,
 /// and `routes` are in any order.
 #[must_use]
-pub fn hash(
-    spec: &str,
-    pace: &RunPace,
-    guard: &RunGuard,
-    routes: &[String],
-    findings: &[PreflightFinding],
-) -> String {
+pub fn hash(spec: &str, pace: &RunPace, guard: &RunGuard, routes: &[String], findings: &[Finding]) -> String {
     let mut routes: Vec<&str> = routes.iter().map(String::as_str).collect();
     routes.sort_unstable();
     let mut checks: Vec<(&str, &str)> =
-        findings.iter().map(|finding| (finding.check, severity(finding.severity))).collect();
+        findings.iter().map(|finding| (finding.code.as_str(), severity(finding.severity))).collect();
     checks.sort_unstable();
     checks.dedup();
     // JSON delimits its lists and strings, so no two plans give the same bytes.
@@ -41,11 +35,11 @@ pub fn with_messages(hash: &str, messages: &str) -> String {
     format!("{:x}", Sha256::digest(format!("{hash} {messages}")))
 }
 
-fn severity(severity: PreflightSeverity) -> &'static str {
+fn severity(severity: Severity) -> &'static str {
     match severity {
-        PreflightSeverity::Info => "info",
-        PreflightSeverity::Warning => "warning",
-        PreflightSeverity::Error => "error",
+        Severity::Info => "info",
+        Severity::Warning => "warning",
+        Severity::Error => "error",
     }
 }
 

@@ -2,9 +2,9 @@
 //!
 //! The findings change with the work topic, so the hash of a plan leaves them out. It covers the selected records.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use super::finding::PreflightFinding;
 use crate::count::with_separators;
 use crate::keys::{KeyCounts, OutdatedExample, OutdatedSelector, describe_reasons};
 use crate::settings::setting_names::SettingNames;
@@ -20,7 +20,7 @@ pub struct KeyFindings<'a> {
 }
 
 impl KeyFindings<'_> {
-    pub fn list(&self) -> Vec<PreflightFinding> {
+    pub fn list(&self) -> Vec<Finding> {
         let for_consumers =
             [self.check_unknown(), self.check_redirected(), self.check_overtaking(), self.check_copies()];
         let for_consumers = for_consumers.into_iter().filter(|_| self.is_replay);
@@ -31,7 +31,7 @@ impl KeyFindings<'_> {
         format!("{} of {}", with_separators(count), with_separators(self.counts.selected))
     }
 
-    fn check_outdated(&self) -> Option<PreflightFinding> {
+    fn check_outdated(&self) -> Option<Finding> {
         let count = Some(self.counts.outdated).filter(|count| *count > 0)?;
         let verb =
             if count == 1 { "has a newer record with its key" } else { "have a newer record with their key" };
@@ -41,7 +41,7 @@ impl KeyFindings<'_> {
         let for_example = if count > examples.len() as u64 { "for example, " } else { "" };
         let examples = format!("{for_example}{}", examples.join(", "));
         if !self.is_replay {
-            return Some(PreflightFinding::info(FindingCode::Outdated, format!("{found}: {examples}")));
+            return Some(Finding::info(FindingCode::Outdated, format!("{found}: {examples}")));
         }
         let remedy = match (self.selector, self.names) {
             // The commands and the buttons follow the findings.
@@ -52,7 +52,7 @@ impl KeyFindings<'_> {
             }
         };
         let message = format!("{found}, so a replay can overwrite newer data: {examples}{remedy}");
-        Some(PreflightFinding::warning(FindingCode::Outdated, message))
+        Some(Finding::warning(FindingCode::Outdated, message))
     }
 
     /// A key is hidden wherever the body is, so no status has one.
@@ -63,46 +63,46 @@ impl KeyFindings<'_> {
         }
     }
 
-    fn check_unknown(&self) -> Option<PreflightFinding> {
+    fn check_unknown(&self) -> Option<Finding> {
         let count = Some(self.counts.unknown()).filter(|count| *count > 0)?;
         let message = format!(
             "for {} it is unknown whether their key has a newer record: {}",
             self.describe_share(count),
             describe_reasons(&self.counts.unknown)
         );
-        Some(PreflightFinding::info(FindingCode::OutdatedUnknown, message))
+        Some(Finding::info(FindingCode::OutdatedUnknown, message))
     }
 
-    fn check_redirected(&self) -> Option<PreflightFinding> {
+    fn check_redirected(&self) -> Option<Finding> {
         let count = Some(self.counts.redirected)
             .filter(|count| *count > 0 && self.selector == OutdatedSelector::Exclude)?;
         let message = format!(
             "{} go to another topic than their work topic, so they can still overwrite a record that arrives while they wait there",
             self.describe_share(count)
         );
-        Some(PreflightFinding::warning(FindingCode::OutdatedInTarget, message))
+        Some(Finding::warning(FindingCode::OutdatedInTarget, message))
     }
 
-    fn check_overtaking(&self) -> Option<PreflightFinding> {
+    fn check_overtaking(&self) -> Option<Finding> {
         let count = Some(self.counts.overtaking).filter(|count| *count > 0)?;
         let message = format!(
             "for {} the plan leaves an earlier dead letter with the same key behind, which will then be outdated",
             self.describe_share(count)
         );
-        Some(PreflightFinding::warning(FindingCode::EarlierRecordLeft, message))
+        Some(Finding::warning(FindingCode::EarlierRecordLeft, message))
     }
 
-    fn check_copies(&self) -> Option<PreflightFinding> {
+    fn check_copies(&self) -> Option<Finding> {
         let count = Some(self.counts.copies).filter(|count| *count > 0)?;
         let message = format!(
             "{} are further copies of a selected record, with the same first position: consumers get each copy",
             self.describe_share(count)
         );
-        Some(PreflightFinding::warning(FindingCode::RecordCopies, message))
+        Some(Finding::warning(FindingCode::RecordCopies, message))
     }
 
     /// Replaces the refusal of a compacted target, unless the target is another topic than the one that was checked.
-    pub fn check_compacted_target(&self, topic: &str) -> Option<PreflightFinding> {
+    pub fn check_compacted_target(&self, topic: &str) -> Option<Finding> {
         let KeyCounts { outdated, unchecked_in_target, .. } = self.counts;
         if *unchecked_in_target > 0 || !self.is_replay {
             return None;
@@ -111,7 +111,7 @@ impl KeyFindings<'_> {
         if risky == 0 {
             let message =
                 format!("the topic {topic:?} is compacted, so a record stays if it becomes outdated");
-            return Some(PreflightFinding::info(FindingCode::TargetCompacted, message));
+            return Some(Finding::info(FindingCode::TargetCompacted, message));
         }
         let message = format!(
             "the topic {topic:?} is compacted, and {} can replace the newer value of their key: leave them out with {}, or use {}",
@@ -119,6 +119,6 @@ impl KeyFindings<'_> {
             self.names.excluding_outdated(),
             self.names.accepted_loss("overflow", "Overflow")
         );
-        Some(PreflightFinding::error(FindingCode::TargetCompacted, message))
+        Some(Finding::error(FindingCode::TargetCompacted, message))
     }
 }

@@ -9,7 +9,6 @@ pub mod duration;
 pub mod exit_findings;
 pub mod facts;
 pub mod failure_route;
-mod finding;
 pub mod full_queue;
 pub mod groups;
 pub mod hash;
@@ -24,7 +23,8 @@ mod tests;
 use std::time::Duration;
 
 use counts::SelectionCounts;
-use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
+use preflight::RequestedRun;
+use redrive_topology::finding::Finding;
 
 use crate::settings::{RunGuard, RunPace};
 
@@ -38,7 +38,7 @@ pub struct PlannedReplay {
     /// The queues that the target reaches.
     pub routes: Vec<String>,
     /// The preflight findings, the most severe first.
-    pub findings: Vec<PreflightFinding>,
+    pub findings: Vec<Finding>,
     /// The expected duration at the given pace.
     pub expected: Option<Duration>,
     /// What an approval refers to; see [`hash::hash`].
@@ -66,7 +66,7 @@ impl PlannedReplay {
         request: &PlanInput<'_>,
         ready: Option<u64>,
         routes: Vec<String>,
-        findings: Vec<PreflightFinding>,
+        findings: Vec<Finding>,
         summary: Option<SelectionCounts>,
     ) -> Self {
         let in_queue = ready.max(summary.as_ref().map(|summary| summary.examined)).unwrap_or_default();
@@ -88,6 +88,6 @@ impl PlannedReplay {
     /// Whether any finding is an error.
     #[must_use]
     pub fn is_refused(&self) -> bool {
-        self.findings.iter().any(|finding| finding.severity == PreflightSeverity::Error)
+        self.findings.iter().any(Finding::is_error)
     }
 }

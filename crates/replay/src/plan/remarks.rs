@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use super::finding::PreflightFinding;
 use crate::edit::MessageEdit;
 use crate::message::broker::BrokerKind;
 use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting};
@@ -27,23 +27,23 @@ impl RemarkCounts {
         *counts.entry(remark).or_default() += 1;
     }
 
-    pub(super) fn findings(&self, words: BrokerWords) -> impl Iterator<Item = PreflightFinding> {
+    pub(super) fn findings(&self, words: BrokerWords) -> impl Iterator<Item = Finding> {
         let BrokerWords { messages, queue, .. } = words;
         let warnings = self.warnings.iter().map(|(warning, count)| {
-            PreflightFinding::warning(FindingCode::InputMayDiffer, format!("{warning} ({count} in all)"))
+            Finding::warning(FindingCode::InputMayDiffer, format!("{warning} ({count} in all)"))
         });
         warnings.chain(self.refusals.iter().map(move |(reason, count)| {
             let text = format!("some {messages} stay in the {queue} ({count} in all), because {reason}");
-            PreflightFinding::warning(FindingCode::Unmovable, text)
+            Finding::warning(FindingCode::Unmovable, text)
         }))
     }
 }
 
 /// Refuses an edit that sets a header with a name that the broker does not accept.
-pub(super) fn check_header_names(broker: BrokerKind, edit: &MessageEdit) -> Option<PreflightFinding> {
+pub(super) fn check_header_names(broker: BrokerKind, edit: &MessageEdit) -> Option<Finding> {
     let mut set_headers = edit.headers.iter().filter(|(_, value)| value.is_some());
     let why = set_headers.find_map(|(name, _)| broker.refuse_header_name(name))?;
-    Some(PreflightFinding::error(FindingCode::InvalidHeaderName, why))
+    Some(Finding::error(FindingCode::InvalidHeaderName, why))
 }
 
 /// A function gets only a payload, so a change of headers would have no effect.
@@ -52,10 +52,10 @@ pub(super) fn check_function_headers(
     target: &ReplayTarget,
     edit: Option<&MessageEdit>,
     rewriting: &Rewriting,
-) -> Option<PreflightFinding> {
+) -> Option<Finding> {
     target.only_queue(&[]).filter(|name| broker.is_function(name))?;
     let edits_headers = edit.is_some_and(|edit| !edit.headers.is_empty());
     let message = "a function receives no headers: leave out the edited headers and the idempotency header";
     (edits_headers || rewriting.idempotency.is_some())
-        .then(|| PreflightFinding::error(FindingCode::TargetWithoutHeaders, message.to_owned()))
+        .then(|| Finding::error(FindingCode::TargetWithoutHeaders, message))
 }

@@ -21,10 +21,10 @@ use std::time::Duration;
 
 pub use expression::{Expression, ExpressionError};
 use jiff::Timestamp;
+use redrive_topology::finding::Finding;
 use redrive_topology::topic;
 
 use self::notes::SelectionNotes;
-pub use self::notes::SelectionWarning;
 use self::parsed::ParsedMessage;
 use self::schedule::{RecoverySchedule, RecoveryScope};
 pub use self::unrecorded::earliest_failure;
@@ -306,7 +306,7 @@ impl CompiledSelection {
     }
 
     /// About the messages that [`Self::select_next`] has seen.
-    pub fn warnings(&self, words: BrokerWords) -> Vec<SelectionWarning> {
+    pub fn warnings(&self, words: BrokerWords) -> Vec<Finding> {
         self.notes.warnings(words)
     }
 

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
@@ -35,12 +36,6 @@ pub(super) struct SelectionNotes {
     pub(super) by_publish_time: u64,
     pub(super) with_ambiguous_writer: u64,
     pub(super) left_out: LeftOutRecords,
-}
-
-/// A warning, with the name of its check.
-pub struct SelectionWarning {
-    pub check: FindingCode,
-    pub message: String,
 }
 
 impl SelectionNotes {
@@ -85,10 +80,10 @@ impl SelectionNotes {
         }
     }
 
-    pub(super) fn warnings(&self, words: BrokerWords) -> Vec<SelectionWarning> {
+    pub(super) fn warnings(&self, words: BrokerWords) -> Vec<Finding> {
         let BrokerWords { message, messages, work_queue, .. } = words;
         let mut warnings = Vec::new();
-        let mut warn = |check, message| warnings.push(SelectionWarning { check, message });
+        let mut warn = |code, message: String| warnings.push(Finding::warning(code, message));
         if !self.unseen_ids.is_empty() {
             let ids = list_names(&self.unseen_ids);
             warn(
@@ -141,7 +136,7 @@ impl SelectionNotes {
                 ),
             );
         }
-        self.left_out.describe().into_iter().for_each(|(check, message)| warn(check, message));
+        warnings.extend(self.left_out.findings());
         warnings
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 
-use crate::plan::preflight::{PreflightFinding, PreflightSeverity};
 use crate::sqs::format::queue_settings::QueueSettings;
 use crate::sqs::routes::DeadLetterSources;
 
@@ -31,7 +31,7 @@ impl QueueLookup {
 }
 
 /// The findings, each with its queue. `queues` includes the dead-letter queues of the others.
-pub fn check_queues(queues: &BTreeMap<String, QueueLookup>) -> Vec<(String, PreflightFinding)> {
+pub fn check_queues(queues: &BTreeMap<String, QueueLookup>) -> Vec<(String, Finding)> {
     let sources = DeadLetterSources::new(queues.values().filter_map(QueueLookup::found));
     let mut findings = Vec::new();
     for (name, lookup) in queues {
@@ -51,38 +51,33 @@ pub fn check_queues(queues: &BTreeMap<String, QueueLookup>) -> Vec<(String, Pref
 }
 
 /// The findings of a pipeline's work queue.
-pub fn check_source(source: &QueueSettings, dlq: &QueueSettings) -> Vec<PreflightFinding> {
+pub fn check_source(source: &QueueSettings, dlq: &QueueSettings) -> Vec<Finding> {
     if let Some(other) = source.dead_letter_queue().filter(|name| *name != dlq.name) {
         let message = format!(
             "the redrive policy of {:?} leads to {other:?}: correct deadLetter.name, unless SNS, EventBridge or the \
              consumer writes to {:?}",
             source.name, dlq.name
         );
-        return vec![PreflightFinding::warning(FindingCode::OtherDeadLetterQueue, message)];
+        return vec![Finding::warning(FindingCode::OtherDeadLetterQueue, message)];
     }
     let queues = [source, dlq].map(|queue| (queue.name.clone(), QueueLookup::Found(queue.clone())));
     let findings = check_queues(&queues.into()).into_iter().filter(|(queue, _)| *queue == source.name);
     // A setting that could not be checked must not count as healthy.
-    findings
-        .map(|(_, finding)| PreflightFinding { severity: PreflightSeverity::Warning, ..finding })
-        .collect()
+    findings.map(|(_, finding)| Finding { severity: Severity::Warning, ..finding }).collect()
 }
 
-pub fn unchecked_finding(queue: &str, why: &str) -> PreflightFinding {
-    PreflightFinding::info(
-        FindingCode::QueueUnchecked,
-        format!("not all settings of {queue:?} were checked: {why}"),
-    )
+pub fn unchecked_finding(queue: &str, why: &str) -> Finding {
+    Finding::info(FindingCode::QueueUnchecked, format!("not all settings of {queue:?} were checked: {why}"))
 }
 
-fn no_policy_finding(queue: &str) -> PreflightFinding {
+fn no_policy_finding(queue: &str) -> Finding {
     let message = format!(
         "{queue:?} has no dead-letter queue, so a failing message returns until it expires: set a RedrivePolicy"
     );
-    PreflightFinding::warning(FindingCode::NoDeadLetterQueue, message)
+    Finding::warning(FindingCode::NoDeadLetterQueue, message)
 }
 
-fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec<PreflightFinding> {
+fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec<Finding> {
     let name = &work.name;
     let mut findings = Vec::new();
     if work.max_receive_count() == Some(1) {
@@ -90,7 +85,7 @@ fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec
             "{name:?} has maxReceiveCount 1, so one lost response or restarted consumer makes a dead letter: raise it, \
              for example to 5"
         );
-        findings.push(PreflightFinding::warning(FindingCode::SingleReceive, message));
+        findings.push(Finding::warning(FindingCode::SingleReceive, message));
     }
     match dead_letters {
         Some(QueueLookup::Found(dead_letters)) => findings.extend(check_retention(work, dead_letters)),
@@ -100,7 +95,7 @@ fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec
                  sqs:GetQueueUrl on it",
                 work.dead_letter_queue().unwrap_or_default()
             );
-            findings.push(PreflightFinding::warning(FindingCode::NoDeadLetterQueue, message));
+            findings.push(Finding::warning(FindingCode::NoDeadLetterQueue, message));
         }
         // That queue has its own finding.
         Some(QueueLookup::Forbidden) => {}
@@ -109,7 +104,7 @@ fn check_policy(work: &QueueSettings, dead_letters: Option<&QueueLookup>) -> Vec
     findings
 }
 
-fn check_retention(work: &QueueSettings, dead_letters: &QueueSettings) -> Option<PreflightFinding> {
+fn check_retention(work: &QueueSettings, dead_letters: &QueueSettings) -> Option<Finding> {
     // A FIFO queue starts the retention of a dead letter again.
     if dead_letters.is_fifo {
         return None;
@@ -135,7 +130,7 @@ fn check_retention(work: &QueueSettings, dead_letters: &QueueSettings) -> Option
         work.name,
         span(source),
     );
-    Some(PreflightFinding::warning(FindingCode::ShortRetention, message))
+    Some(Finding::warning(FindingCode::ShortRetention, message))
 }
 
 #[cfg(test)]
@@ -151,21 +146,21 @@ mod tests {
 
     #[rstest]
     #[case(5, QueueLookup::Found(queue(14)), &[])]
-    #[case(1, QueueLookup::Found(queue(4)), &["SingleReceive", "ShortRetention"])]
+    #[case(1, QueueLookup::Found(queue(4)), &[FindingCode::SingleReceive, FindingCode::ShortRetention])]
     #[case(5, QueueLookup::Found(QueueSettings { is_fifo: true, ..queue(4) }), &[])]
-    #[case(5, QueueLookup::Found(QueueSettings::default()), &["QueueUnchecked"])]
-    #[case(5, QueueLookup::Missing, &["NoDeadLetterQueue"])]
-    #[case(5, QueueLookup::Forbidden, &["QueueUnchecked"])]
+    #[case(5, QueueLookup::Found(QueueSettings::default()), &[FindingCode::QueueUnchecked])]
+    #[case(5, QueueLookup::Missing, &[FindingCode::NoDeadLetterQueue])]
+    #[case(5, QueueLookup::Forbidden, &[FindingCode::QueueUnchecked])]
     fn policy_is_checked_with_its_target(
         #[case] receives: u32,
         #[case] target: QueueLookup,
-        #[case] wanted: &[&str],
+        #[case] wanted: &[FindingCode],
     ) {
         let policy =
             RedrivePolicy { dead_letter_queue: Some("parked".to_owned()), max_receive_count: Some(receives) };
         let work = QueueLookup::Found(QueueSettings { redrive_policy: Some(policy), ..queue(4) });
         let findings = check_queues(&[("orders".to_owned(), work), ("parked".to_owned(), target)].into());
-        assert_eq!(Vec::from_iter(findings.iter().map(|(_, finding)| finding.check)), wanted);
+        assert_eq!(Vec::from_iter(findings.iter().map(|(_, finding)| finding.code)), wanted);
     }
 
     #[test]

@@ -3,11 +3,10 @@
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::facts::{PreflightFacts, TargetFacts};
-use redrive_replay::plan::preflight::{
-    PlannedRead, PreflightFinding, RequestedRun, object_findings, with_message_findings,
-};
+use redrive_replay::plan::preflight::{PlannedRead, RequestedRun, object_findings, with_message_findings};
 use redrive_replay::settings::RunGuard;
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_topology::finding::Finding;
 use redrive_topology::read_safety::ReadRefusal;
 
 /// The findings about a run whose target has no exits. `refusals` concern the replayed queue.
@@ -17,7 +16,7 @@ pub(super) fn findings_of(
     asked: RequestedRun,
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
-) -> Vec<PreflightFinding> {
+) -> Vec<Finding> {
     let of_objects = object_findings(facts, refusals, Vec::new(), asked, guard, SettingNames::Fields);
     let read = PlannedRead {
         broker: BrokerKind::RabbitMq,

@@ -9,12 +9,12 @@ use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
 };
-use redrive_replay::plan::preflight::{
-    PlannedRead, PreflightSeverity, RequestedRun, object_findings, with_message_findings,
-};
+use redrive_replay::plan::preflight::{PlannedRead, RequestedRun, object_findings, with_message_findings};
 use redrive_replay::selection::classifier::UnjudgedMessages;
 use redrive_replay::settings::setting_names::{SettingNames, assert_names_no_field};
 use redrive_replay::settings::{KeptReason, RunCanary, RunGuard};
+use redrive_topology::finding::Severity;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReaderOptions, read_refusals};
 
 use super::plans::findings_of;
@@ -74,13 +74,13 @@ pub(super) fn guard() -> RunGuard {
     }
 }
 
-fn found(facts: &PreflightFacts) -> Vec<(PreflightSeverity, &'static str)> {
+fn found(facts: &PreflightFacts) -> Vec<(Severity, FindingCode)> {
     let findings = findings_of(facts, &[], asked(), &guard(), None);
     assert!(
         findings.iter().all(|finding| finding.message.contains(':')),
         "each says what to do: {findings:?}"
     );
-    findings.into_iter().map(|finding| (finding.severity, finding.check)).collect()
+    findings.into_iter().map(|finding| (finding.severity, finding.code)).collect()
 }
 
 pub(super) fn with_origin(change: impl FnOnce(&mut QueueFacts)) -> PreflightFacts {
@@ -116,16 +116,16 @@ fn correctly_configured_queues_have_no_findings() {
 
 #[test]
 fn each_problem_of_the_replayed_queue_has_its_finding() {
-    use PreflightSeverity::{Error, Info, Warning};
+    use Severity::{Error, Info, Warning};
     let missing = PreflightFacts { from_queue: None, ..facts() };
-    let cases: [(PreflightFacts, PreflightSeverity, &str); 7] = [
-        (missing, Error, "OriginMissing"),
-        (with_origin(|queue| queue.available = false), Error, "OriginUnavailable"),
-        (with_origin(|queue| queue.kind = QueueKind::Stream), Error, "OriginIsStream"),
-        (with_origin(|queue| queue.message_ttl = Some(5)), Info, "OriginExpires"),
-        (with_origin(|queue| queue.consumers = Some(1)), Warning, "OriginHasConsumers"),
-        (with_origin(|queue| queue.ready = Some(0)), Info, "OriginEmpty"),
-        (PreflightFacts { own_timeout: false, ..facts() }, Info, "ConsumerTimeout"),
+    let cases: [(PreflightFacts, Severity, FindingCode); 7] = [
+        (missing, Error, FindingCode::OriginMissing),
+        (with_origin(|queue| queue.available = false), Error, FindingCode::OriginUnavailable),
+        (with_origin(|queue| queue.kind = QueueKind::Stream), Error, FindingCode::OriginIsStream),
+        (with_origin(|queue| queue.message_ttl = Some(5)), Info, FindingCode::OriginExpires),
+        (with_origin(|queue| queue.consumers = Some(1)), Warning, FindingCode::OriginHasConsumers),
+        (with_origin(|queue| queue.ready = Some(0)), Info, FindingCode::OriginEmpty),
+        (PreflightFacts { own_timeout: false, ..facts() }, Info, FindingCode::ConsumerTimeout),
     ];
     for (facts, severity, check) in cases {
         assert_eq!(found(&facts), [(severity, check)]);
@@ -137,17 +137,20 @@ fn each_refusal_to_read_the_replayed_queue_is_an_error() {
     let limit = DeliveryLimit { deliveries: 20, ..DeliveryLimit::default() };
     let safe = ReadFacts::default;
     let cases = [
-        (ReadFacts { delivery_limit: Some(limit), ..safe() }, "OriginDeliveryLimit"),
-        (ReadFacts { is_exclusive: true, ..safe() }, "OriginExclusive"),
-        (ReadFacts { has_single_active_consumer: true, ..safe() }, "OriginSingleActiveConsumer"),
-        (ReadFacts { max_length: Some(5), has_other_consumers: true, ..safe() }, "OriginDropsHead"),
-        (ReadFacts { max_bytes: Some(5), has_other_consumers: true, ..safe() }, "OriginDropsHead"),
+        (ReadFacts { delivery_limit: Some(limit), ..safe() }, FindingCode::OriginDeliveryLimit),
+        (ReadFacts { is_exclusive: true, ..safe() }, FindingCode::OriginExclusive),
+        (ReadFacts { has_single_active_consumer: true, ..safe() }, FindingCode::OriginSingleActiveConsumer),
+        (
+            ReadFacts { max_length: Some(5), has_other_consumers: true, ..safe() },
+            FindingCode::OriginDropsHead,
+        ),
+        (ReadFacts { max_bytes: Some(5), has_other_consumers: true, ..safe() }, FindingCode::OriginDropsHead),
     ];
     for (read, check) in cases {
         let refusals = read_refusals(&read, ReaderOptions::default());
         let findings = findings_of(&facts(), &refusals, asked(), &guard(), None);
-        let found = Vec::from_iter(findings.iter().map(|finding| (finding.severity, finding.check)));
-        assert_eq!(found, [(PreflightSeverity::Error, check)]);
+        let found = Vec::from_iter(findings.iter().map(|finding| (finding.severity, finding.code)));
+        assert_eq!(found, [(Severity::Error, check)]);
     }
 }
 
@@ -170,7 +173,7 @@ fn deadline_that_reaches_the_consumer_timeout_is_reported() {
         ..with_origin(|queue| queue.consumer_timeout = Some(Duration::from_secs(timeout)))
     };
     assert_eq!(found(&old(3_601)), []);
-    assert_eq!(found(&old(3_600)), [(PreflightSeverity::Info, "ConsumerTimeout")]);
+    assert_eq!(found(&old(3_600)), [(Severity::Info, FindingCode::ConsumerTimeout)]);
     // A classic queue has no consumer timeout on 4.3.
     let classic = |queue: &mut QueueFacts| (queue.kind, queue.delivery_limit) = (QueueKind::Classic, None);
     assert_eq!(found(&with_origin(classic)), []);
@@ -178,7 +181,7 @@ fn deadline_that_reaches_the_consumer_timeout_is_reported() {
 
 #[test]
 fn each_problem_of_the_target_has_its_finding() {
-    use PreflightSeverity::{Error, Warning};
+    use Severity::{Error, Warning};
     let target = |target| PreflightFacts { target, ..facts() };
     let internal = || {
         let mut target = exchange(None, &["a"]);
@@ -195,20 +198,28 @@ fn each_problem_of_the_target_has_its_finding() {
         target
     };
     let limit_queue = Some(("orders.dlq.quarantine.replay-limit".to_owned(), None));
-    let cases: [(PreflightFacts, PreflightSeverity, &str); 13] = [
-        (target(TargetFacts::Queue("typo".to_owned(), None)), Error, "TargetMissing"),
-        (target(TargetFacts::Exchange("typo".to_owned(), None, Routes::default())), Error, "TargetMissing"),
-        (target(TargetFacts::Origin(Vec::new())), Error, "TargetMissing"),
-        (target(internal()), Error, "TargetInternal"),
-        (target(exchange(None, &[])), Error, "TargetUnroutable"),
-        (target(unknown()), Warning, "RoutesUnknown"),
-        (target(exchange(Some("unrouted"), &["a"])), Warning, "TargetAlternateExchange"),
-        (target(exchange(None, &["a", "b"])), Error, "TargetFanout"),
-        (with_target(|queue| queue.available = false), Error, "TargetUnavailable"),
-        (with_target(|queue| queue.consumers = Some(0)), Warning, "TargetNoConsumers"),
-        (PreflightFacts { alarms: vec!["memory on rabbit@a".to_owned()], ..facts() }, Warning, "BrokerAlarm"),
-        (PreflightFacts { has_amqp10_clients: true, ..facts() }, Warning, "Amqp10Clients"),
-        (PreflightFacts { limit_queue, ..facts() }, Error, "LimitQueueMissing"),
+    let cases: [(PreflightFacts, Severity, FindingCode); 13] = [
+        (target(TargetFacts::Queue("typo".to_owned(), None)), Error, FindingCode::TargetMissing),
+        (
+            target(TargetFacts::Exchange("typo".to_owned(), None, Routes::default())),
+            Error,
+            FindingCode::TargetMissing,
+        ),
+        (target(TargetFacts::Origin(Vec::new())), Error, FindingCode::TargetMissing),
+        (target(internal()), Error, FindingCode::TargetInternal),
+        (target(exchange(None, &[])), Error, FindingCode::TargetUnroutable),
+        (target(unknown()), Warning, FindingCode::RoutesUnknown),
+        (target(exchange(Some("unrouted"), &["a"])), Warning, FindingCode::TargetAlternateExchange),
+        (target(exchange(None, &["a", "b"])), Error, FindingCode::TargetFanout),
+        (with_target(|queue| queue.available = false), Error, FindingCode::TargetUnavailable),
+        (with_target(|queue| queue.consumers = Some(0)), Warning, FindingCode::TargetNoConsumers),
+        (
+            PreflightFacts { alarms: vec!["memory on rabbit@a".to_owned()], ..facts() },
+            Warning,
+            FindingCode::BrokerAlarm,
+        ),
+        (PreflightFacts { has_amqp10_clients: true, ..facts() }, Warning, FindingCode::Amqp10Clients),
+        (PreflightFacts { limit_queue, ..facts() }, Error, FindingCode::LimitQueueMissing),
     ];
     for (facts, severity, check) in cases {
         assert_eq!(found(&facts), [(severity, check)]);
@@ -218,15 +229,15 @@ fn each_problem_of_the_target_has_its_finding() {
 #[test]
 fn target_that_routes_to_the_replayed_queue_is_refused() {
     let back = PreflightFacts { target: exchange(None, &["orders.dlq"]), ..facts() };
-    assert_eq!(found(&back), [(PreflightSeverity::Error, "TargetIsOrigin")]);
+    assert_eq!(found(&back), [(Severity::Error, FindingCode::TargetIsOrigin)]);
 }
 
 #[test]
 fn unroutable_target_is_refused_despite_its_alternate_exchange() {
     let hidden = PreflightFacts { target: exchange(Some("unrouted"), &[]), ..facts() };
     let expected = [
-        (PreflightSeverity::Error, "TargetUnroutable"),
-        (PreflightSeverity::Warning, "TargetAlternateExchange"),
+        (Severity::Error, FindingCode::TargetUnroutable),
+        (Severity::Warning, FindingCode::TargetAlternateExchange),
     ];
     assert_eq!(found(&hidden), expected);
 }
@@ -237,7 +248,7 @@ fn allowed_fanout_is_only_an_info_finding() {
     let wide = PreflightFacts { target: exchange(None, &["a", "b"]), ..facts() };
     let findings = findings_of(&wide, &[], asked, &guard(), None);
     assert_eq!(findings.len(), 1);
-    assert_eq!((findings[0].severity, findings[0].check), (PreflightSeverity::Info, "TargetFanout"));
+    assert_eq!((findings[0].severity, findings[0].code), (Severity::Info, FindingCode::TargetFanout));
     assert!(findings[0].message.contains("2 queues (a, b)"), "{}", findings[0].message);
 }
 
@@ -245,7 +256,7 @@ fn allowed_fanout_is_only_an_info_finding() {
 fn target_above_pause_above_target_depth_is_reported() {
     let guard = RunGuard { pause_above_target_depth: Some(99), ..guard() };
     let deep = findings_of(&facts(), &[], asked(), &guard, None);
-    assert_eq!(deep.iter().map(|finding| finding.check).collect::<Vec<_>>(), ["TargetDepth"]);
+    assert_eq!(deep.iter().map(|finding| finding.code).collect::<Vec<_>>(), [FindingCode::TargetDepth]);
 }
 
 #[test]
@@ -290,28 +301,28 @@ fn findings_about_messages_include_their_counts() {
     let keep = RequestedRun { keep_expiration: true, ..asked() };
     let findings = findings_of(&facts(), &[], keep, &guard(), Some(&summary));
     let expected = [
-        ("Unmovable", " (2 in all)"),
-        ("UnknownOrigin", " (3 in all)"),
-        ("TooManyReplays", " (4 in all)"),
-        ("ReplayLimit", " (1 in all)"),
-        ("CollidingIds", " (6 in all)"),
-        ("ExpirationKept", " (7 in all)"),
-        ("Incompatible", "(--allow-incompatible) (13 in all)"),
-        ("Amqp10Messages", " (14 in all)"),
-        ("OtherQueues", " (9 in all)"),
-        ("UnknownAge", " (11 in all)"),
-        ("UnknownReason", " (12 in all)"),
-        ("ExpressionFailed", "the first error: no key (5 in all)"),
-        ("StaleReplyTo", ""),
-        ("NoErrorTypes", ""),
+        (FindingCode::Unmovable, " (2 in all)"),
+        (FindingCode::UnknownOrigin, " (3 in all)"),
+        (FindingCode::TooManyReplays, " (4 in all)"),
+        (FindingCode::ReplayLimit, " (1 in all)"),
+        (FindingCode::CollidingIds, " (6 in all)"),
+        (FindingCode::ExpirationKept, " (7 in all)"),
+        (FindingCode::Incompatible, "(--allow-incompatible) (13 in all)"),
+        (FindingCode::Amqp10Messages, " (14 in all)"),
+        (FindingCode::OtherQueues, " (9 in all)"),
+        (FindingCode::UnknownAge, " (11 in all)"),
+        (FindingCode::UnknownReason, " (12 in all)"),
+        (FindingCode::ExpressionFailed, "the first error: no key (5 in all)"),
+        (FindingCode::StaleReplyTo, ""),
+        (FindingCode::NoErrorTypes, ""),
     ];
     assert_eq!(findings.len(), expected.len(), "{findings:?}");
     for (finding, (check, end)) in findings.iter().zip(expected) {
-        assert_eq!(finding.check, check);
+        assert_eq!(finding.code, check);
         assert!(finding.message.ends_with(end), "{}", finding.message);
     }
     let dropped = findings_of(&facts(), &[], asked(), &guard(), Some(&summary));
-    assert!(dropped.iter().all(|finding| finding.check != "ExpirationKept"));
+    assert!(dropped.iter().all(|finding| finding.code != FindingCode::ExpirationKept));
 }
 
 #[test]
@@ -331,7 +342,7 @@ fn causes_that_select_nothing_are_reported() {
     for (selects_causes, matching, is_reported) in [(true, 0, true), (true, 1, false), (false, 0, false)] {
         let summary = SelectionCounts { examined: 1, selects_causes, matching, ..SelectionCounts::default() };
         let found = findings_of(&facts(), &[], asked(), &guard(), Some(&summary));
-        assert_eq!(found.iter().any(|finding| finding.check == "NoSuchCause"), is_reported);
+        assert_eq!(found.iter().any(|finding| finding.code == FindingCode::NoSuchCause), is_reported);
     }
 }
 

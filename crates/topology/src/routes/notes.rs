@@ -1,21 +1,15 @@
 //! The sentences with which every command, plan and page reports the routes of a queue.
 
 use super::roles::{QueueRoutes, RouteRole};
+use crate::finding::Finding;
 use crate::finding_code::FindingCode;
 
 /// The maximum number of names in a sentence.
 const MAX_NAMES: usize = 8;
 
-pub struct RouteNote {
-    /// The name of its finding in a plan.
-    pub check: FindingCode,
-    pub is_warning: bool,
-    pub message: String,
-}
-
 impl QueueRoutes {
     /// Empty for an ordinary DLQ.
-    pub fn notes(&self, queue: &str) -> Vec<RouteNote> {
+    pub fn notes(&self, queue: &str) -> Vec<Finding> {
         let mut notes = Vec::new();
         if self.role == RouteRole::Retry {
             let work_queues = match self.returns_to.as_slice() {
@@ -25,21 +19,21 @@ impl QueueRoutes {
             let message = format!(
                 "{queue:?} is a retry queue, not a DLQ: its messages wait for another attempt, and return to {work_queues} when their TTL ends"
             );
-            notes.push(RouteNote { check: FindingCode::RetryQueue, is_warning: true, message });
+            notes.push(Finding::warning(FindingCode::RetryQueue, message));
         }
         if !self.copies_in.is_empty() {
             let message = format!(
                 "{queue:?} gets messages that are also copied to {}: replaying each copy delivers the message again, so replay it from one queue only",
                 list_names(&self.copies_in)
             );
-            notes.push(RouteNote { check: FindingCode::CopiesElsewhere, is_warning: true, message });
+            notes.push(Finding::warning(FindingCode::CopiesElsewhere, message));
         }
         if !self.unroutable_of.is_empty() {
             let message = format!(
                 "{queue:?} collects the messages that {} can't route",
                 list_names(&self.unroutable_of)
             );
-            notes.push(RouteNote { check: FindingCode::CollectsUnroutable, is_warning: false, message });
+            notes.push(Finding::info(FindingCode::CollectsUnroutable, message));
         }
         notes
     }

@@ -37,7 +37,7 @@ fn warned(lab: &Lab, spec: &PipelineSpec) -> String {
     let (pipeline, observed) = (checked(spec), &lab.world.observed);
     let policies = PolicyIndex::new(&observed.policies, None);
     let found = warnings(&pipeline, &lab.diff(&pipeline).desired, &lab.facts, observed, &policies);
-    found.into_iter().map(|warning| warning.text).collect()
+    found.into_iter().map(|warning| warning.message).collect()
 }
 
 #[rstest]

@@ -3,7 +3,7 @@
 use redrive_replay::nats::backlog::{ConsumerBacklog, backlog_start, unknown_backlog_finding};
 use redrive_replay::nats::format::desired::{StreamRole, captures_republished, republishes_to_redrive};
 use redrive_replay::nats::format::{ConsumerInfo, NatsTime, StreamRetention};
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 
 use super::republished::RepublishedStream;
 use crate::brokers::nats::client::NatsError;
@@ -13,7 +13,7 @@ use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 pub(super) async fn check_backlog(
     streams: PipelineStreams<'_>,
     snapshot: &StreamsSnapshot,
-) -> Option<PreflightFinding> {
+) -> Option<Finding> {
     compare_with_copies(streams, snapshot).await.unwrap_or_else(|error| {
         tracing::debug!(%error, "the backlog was not compared with the recent messages");
         Some(unknown_backlog_finding(streams.name))
@@ -23,7 +23,7 @@ pub(super) async fn check_backlog(
 async fn compare_with_copies(
     streams: PipelineStreams<'_>,
     snapshot: &StreamsSnapshot,
-) -> Result<Option<PreflightFinding>, NatsError> {
+) -> Result<Option<Finding>, NatsError> {
     let (Some(source), Some(consumer), Some(recent)) =
         (&snapshot.source, &snapshot.consumer, snapshot.stream(StreamRole::Recent))
     else {

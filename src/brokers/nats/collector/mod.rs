@@ -33,7 +33,7 @@ use redrive_replay::nats::format::ledger::bound_missed;
 use redrive_replay::nats::losses::{
     KeepTerminated, check_size, check_version, loss_findings, weigh_by_losses,
 };
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use tokio::sync::{Mutex, Notify};
 
@@ -71,7 +71,7 @@ impl NatsCollector {
     fn run_pass<'a>(
         &'a self,
         streams: PipelineStreams<'a>,
-    ) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>> {
+    ) -> BoxFuture<'a, Result<Option<Finding>, BrokerError>> {
         Box::pin(async move {
             let pass = Arc::clone(self.passes.lock().await.entry(streams.name.clone()).or_default());
             let result = pass.lock().await.run(streams).await;
@@ -141,9 +141,7 @@ impl DeadLetterCollector for NatsCollector {
                 {
                     let message =
                         format!("stream {} is kept until the waiting failures are collected", config.name);
-                    comparison
-                        .findings
-                        .push(PreflightFinding::info(FindingCode::TerminatedMessagesKept, message));
+                    comparison.findings.push(Finding::info(FindingCode::TerminatedMessagesKept, message));
                     continue;
                 }
                 write_change(streams, &mut change, &config).await?;
@@ -182,7 +180,7 @@ impl DeadLetterCollector for NatsCollector {
         })
     }
 
-    fn collect<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>> {
+    fn collect<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Option<Finding>, BrokerError>> {
         Box::pin(async move { self.run_pass(self.streams(&parse_queue(queue)?, &Term::unlimited())).await })
     }
 
@@ -250,7 +248,7 @@ impl DeadLetterCollector for NatsCollector {
         })
     }
 
-    fn findings<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>> {
+    fn findings<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<Finding>, BrokerError>> {
         Box::pin(async move {
             let name = parse_queue(queue)?;
             let term = Term::unlimited();

@@ -6,7 +6,7 @@ use futures::future::try_join_all;
 use redrive_replay::nats::format::desired::{StreamRole, ledger_subject, lossy_settings};
 use redrive_replay::nats::format::ledger::CollectorEntry;
 use redrive_replay::nats::format::{ConsumerAckPolicy, ConsumerName, NatsHeaders, NewStreamMessage};
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use serde_json::json;
 
@@ -34,10 +34,7 @@ pub(super) struct CollectorPass {
 }
 
 impl CollectorPass {
-    pub(super) async fn run(
-        &mut self,
-        streams: PipelineStreams<'_>,
-    ) -> Result<Option<PreflightFinding>, BrokerError> {
+    pub(super) async fn run(&mut self, streams: PipelineStreams<'_>) -> Result<Option<Finding>, BrokerError> {
         let mut snapshot = streams.read().await?;
         let blocker = self.drain(streams, &mut snapshot).await?;
         if blocker.is_none() && self.search.run(streams, &snapshot).await? {
@@ -50,7 +47,7 @@ impl CollectorPass {
         &mut self,
         streams: PipelineStreams<'_>,
         snapshot: &mut StreamsSnapshot,
-    ) -> Result<Option<PreflightFinding>, BrokerError> {
+    ) -> Result<Option<Finding>, BrokerError> {
         let end = snapshot.marked(StreamRole::Advisories)?.state.last_seq;
         let mut progressed = Instant::now();
         let mut is_full = false;
@@ -121,7 +118,7 @@ impl CollectorPass {
     }
 }
 
-fn find_blocker(name: &ConsumerName, snapshot: &StreamsSnapshot, is_full: bool) -> Option<PreflightFinding> {
+fn find_blocker(name: &ConsumerName, snapshot: &StreamsSnapshot, is_full: bool) -> Option<Finding> {
     if is_full {
         let message = format!(
             "stream {} is full, so failed messages wait in stream {}: replay or discard dead letters, or raise the \
@@ -132,7 +129,7 @@ fn find_blocker(name: &ConsumerName, snapshot: &StreamsSnapshot, is_full: bool) 
         let terminated = snapshot.stream(StreamRole::Recent).map(|recent| {
             format!(". Terminated ones wait in stream {}, whose limits can delete them", recent.config.name)
         });
-        return Some(PreflightFinding::error(
+        return Some(Finding::error(
             FindingCode::DeadLetterQueueFull,
             message + &terminated.unwrap_or_default(),
         ));
@@ -145,7 +142,7 @@ fn find_blocker(name: &ConsumerName, snapshot: &StreamsSnapshot, is_full: bool) 
 }
 
 /// An original must not be acknowledged for a copy that the DLQ confirms and then drops.
-pub(super) fn check_drift(name: &ConsumerName, snapshot: &StreamsSnapshot) -> Option<PreflightFinding> {
+pub(super) fn check_drift(name: &ConsumerName, snapshot: &StreamsSnapshot) -> Option<Finding> {
     let config = &snapshot.marked(StreamRole::DeadLetters).ok()?.config;
     let mut settings = lossy_settings(config);
     if !config.captures_all(&name.dead_letter_subjects()) {
@@ -157,7 +154,7 @@ pub(super) fn check_drift(name: &ConsumerName, snapshot: &StreamsSnapshot) -> Op
             config.name,
             settings.join(", ")
         );
-        PreflightFinding::error(FindingCode::DeadLetterQueueDrift, message)
+        Finding::error(FindingCode::DeadLetterQueueDrift, message)
     })
 }
 

@@ -5,7 +5,7 @@ use redrive_replay::nats::format::desired::{
 };
 use redrive_replay::nats::format::{StreamConfig, StreamInfo, StreamRetention};
 use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::sizes::{create_within_share, limit_fitted, read_account, read_room};
@@ -73,7 +73,7 @@ impl StreamPlan {
             configs.push((StreamRole::Recent, disconnect_recent(name, recent)));
         }
         if let Some(problem) = add_sizes(streams, snapshot, &mut configs).await? {
-            plan.comparison.blockers.push(PreflightFinding::error(FindingCode::AccountLimit, problem));
+            plan.comparison.blockers.push(Finding::error(FindingCode::AccountLimit, problem));
             return Ok(plan);
         }
         for (role, config) in configs {
@@ -96,7 +96,7 @@ impl StreamPlan {
                  that stream so that Redrive can declare it again",
                 config.name
             );
-            self.comparison.blockers.push(PreflightFinding::error(FindingCode::ImmutableSetting, message));
+            self.comparison.blockers.push(Finding::error(FindingCode::ImmutableSetting, message));
         } else if !settings.is_empty() {
             self.add_change(StreamAction::Update(settings), config);
         }
@@ -158,7 +158,7 @@ async fn add_sizes(
     Ok(None)
 }
 
-fn check_owner(snapshot: &StreamsSnapshot, spec: &CollectorSpec) -> Option<PreflightFinding> {
+fn check_owner(snapshot: &StreamsSnapshot, spec: &CollectorSpec) -> Option<Finding> {
     let previous_owner = spec.previous_owner.as_ref().unwrap_or(&spec.owner);
     let message = match snapshot.find_foreign(&[&spec.owner, previous_owner])? {
         (stream, Some(owner)) => {
@@ -170,7 +170,7 @@ fn check_owner(snapshot: &StreamsSnapshot, spec: &CollectorSpec) -> Option<Prefl
             "stream {stream} has no ownership marker, so Redrive does not change it: save its messages and delete it"
         ),
     };
-    Some(PreflightFinding::error(FindingCode::NotOwned, message))
+    Some(Finding::error(FindingCode::NotOwned, message))
 }
 
 async fn find_capturing_streams(
@@ -188,7 +188,7 @@ async fn find_capturing_streams(
     Ok(capturing)
 }
 
-fn check_capturing_stream(stream: &StreamInfo) -> Option<PreflightFinding> {
+fn check_capturing_stream(stream: &StreamInfo) -> Option<Finding> {
     let problem = if stream.config.retention == StreamRetention::WorkQueue {
         "has workqueue retention, so Redrive would take them from its consumers"
     } else if stream.config.subject_transform.is_some() {
@@ -200,7 +200,7 @@ fn check_capturing_stream(stream: &StreamInfo) -> Option<PreflightFinding> {
         "stream {} captures the consumer's advisories and {problem}: remove their subjects from that stream",
         stream.config.name
     );
-    Some(PreflightFinding::error(FindingCode::AdvisoriesCaptured, message))
+    Some(Finding::error(FindingCode::AdvisoriesCaptured, message))
 }
 
 /// Corrects the reservation of `change`, because a cluster can accept less than was planned.

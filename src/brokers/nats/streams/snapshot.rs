@@ -5,7 +5,7 @@ use std::time::Instant;
 use redrive_replay::nats::format::desired::{OWNER_KEY, SHARED_OWNER, StreamRole, needs_recent};
 use redrive_replay::nats::format::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
 use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use crate::brokers::interface::BrokerError;
@@ -190,16 +190,13 @@ impl StreamsSnapshot {
     }
 
     /// The finding for a snapshot without the application's stream or consumer.
-    pub(crate) fn missing_source(&self) -> PreflightFinding {
+    pub(crate) fn missing_source(&self) -> Finding {
         let stream = self.name.stream();
         let consumer = self.name.consumer();
         let problem = match self.source {
             None => format!("stream {stream} does not exist"),
             Some(_) => format!("stream {stream} has no consumer {consumer}"),
         };
-        PreflightFinding::error(
-            FindingCode::SourceNotFound,
-            format!("{problem}: create it, or correct the name"),
-        )
+        Finding::error(FindingCode::SourceNotFound, format!("{problem}: create it, or correct the name"))
     }
 }

@@ -7,9 +7,10 @@ use redrive_replay::plan::exit_findings::exit_findings;
 use redrive_replay::plan::facts::PreflightFacts;
 use redrive_replay::plan::failure_route::FailureDestination;
 use redrive_replay::plan::full_queue::{FullQueueRisk, full_queue_risk};
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, object_findings};
+use redrive_replay::plan::preflight::object_findings;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::BrokerFacts;
 use redrive_topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
@@ -71,7 +72,7 @@ impl<'a> ObjectCheck<'a> {
     /// Why the settings of a queue or an exchange forbid the run.
     pub(super) fn refusal(&self) -> Option<String> {
         let found = self.object_findings(Vec::new()).into_iter();
-        let errors = found.filter(|finding| finding.severity == PreflightSeverity::Error);
+        let errors = found.filter(Finding::is_error);
         errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
     }
 
@@ -86,7 +87,7 @@ impl<'a> ObjectCheck<'a> {
         )
     }
 
-    fn object_findings(&self, exits: Vec<PreflightFinding>) -> Vec<PreflightFinding> {
+    fn object_findings(&self, exits: Vec<Finding>) -> Vec<Finding> {
         let RunSettings { asked, guard, names, .. } = self.settings;
         object_findings(&self.objects, &self.refusals, exits, *asked, guard, *names)
     }
@@ -102,7 +103,7 @@ impl<'a> ObjectCheck<'a> {
         Box::pin(watch).await.map(Some)
     }
 
-    async fn exit_findings(&self, messages: &OutgoingMessages) -> Result<Vec<PreflightFinding>, BrokerError> {
+    async fn exit_findings(&self, messages: &OutgoingMessages) -> Result<Vec<Finding>, BrokerError> {
         let Some(watch) = self.watch_target(messages.clone()).await? else { return Ok(Vec::new()) };
         let exits = watch.current();
         if let Some(why) = exits.outages.hold {
@@ -111,10 +112,10 @@ impl<'a> ObjectCheck<'a> {
         let depths = self.reader.depths(exits.counted_queues()).await?;
         let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
         // The queue for the originals has a check of its own, which covers more than its exits.
-        findings.retain(|finding| finding.check != FindingCode::OriginalsQueue);
+        findings.retain(|finding| finding.code != FindingCode::OriginalsQueue);
         if messages.is_empty() && !messages.has_over_limit {
             // No message can move, but the start would take an unreported missing route for a change.
-            findings.retain(|finding| finding.check == FindingCode::NoDeadLetterExchange);
+            findings.retain(|finding| finding.code == FindingCode::NoDeadLetterExchange);
         }
         Ok(findings)
     }
@@ -151,7 +152,7 @@ impl PlanCheck for ObjectCheck<'_> {
             if selected.is_some() || !outgoing.is_empty() {
                 exits = self.exit_findings(outgoing).await?;
             }
-            let has_route_back = exits.iter().any(|exit| exit.check == FindingCode::OriginFills);
+            let has_route_back = exits.iter().any(|exit| exit.code == FindingCode::OriginFills);
             if let Some(selected) = selected
                 && let Some(risk) = self.full_queue_risk(has_route_back)
             {
@@ -164,7 +165,7 @@ impl PlanCheck for ObjectCheck<'_> {
                 && needs_routing_keys(self.settings, self.reader).await?
             {
                 let message = format!("a message that fails again would be dropped, because {problem}");
-                exits.push(PreflightFinding::error(FindingCode::FailuresDropped, message));
+                exits.push(Finding::error(FindingCode::FailuresDropped, message));
             }
             Ok(PlanFindings {
                 hashed: self.object_findings(exits),

@@ -2,8 +2,8 @@
 
 use redrive_replay::settings::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
 use redrive_topology::diff::has_paused_retries;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::span;
-use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
@@ -45,7 +45,7 @@ impl Notes<'_> {
         if spec.has_external_dlq() && !rule.include_unknown_age {
             text += " Existing messages without a time of failure or a timestamp need recovery.includeUnknownAge.";
         }
-        self.info(NoteTopic::Recovery, text);
+        self.info(FindingCode::Recovery, text);
         self.longest_outage(rule);
         self.circuit_breaker(rule);
     }
@@ -64,10 +64,10 @@ impl Notes<'_> {
         let survives = |time| format!("Recovery survives an outage of up to {}", span(time));
         match limits.filter(|(limit, _)| *limit < total).min() {
             Some((limit, why)) => {
-                self.warn(NoteTopic::LongestOutage, format!("{}, because {why}.", survives(limit)));
+                self.warn(FindingCode::LongestOutage, format!("{}, because {why}.", survives(limit)));
             }
             None => {
-                self.info(NoteTopic::LongestOutage, format!("{}, the sum of its delays.", survives(total)));
+                self.info(FindingCode::LongestOutage, format!("{}, the sum of its delays.", survives(total)));
             }
         }
     }
@@ -91,19 +91,19 @@ impl Notes<'_> {
                 .is_some_and(|observed| has_paused_retries(&switching, desired, observed))
         {
             let text = "Retries are paused on the broker. The operator binds the retry queues when the breaker closes.";
-            self.warn(NoteTopic::RetriesPaused, text);
+            self.warn(FindingCode::RetriesPaused, text);
         }
         match breaker.mode.unwrap_or_default() {
-            BreakerMode::Enforce => self.info(NoteTopic::CircuitBreaker, format!("{skip} when {outage}.")),
+            BreakerMode::Enforce => self.info(FindingCode::CircuitBreaker, format!("{skip} when {outage}.")),
             BreakerMode::Report => {
                 self.info(
-                    NoteTopic::CircuitBreaker,
+                    FindingCode::CircuitBreaker,
                     format!("The circuit breaker only reports when {outage}."),
                 );
             }
             BreakerMode::ForceOpen => {
                 self.warn(
-                    NoteTopic::CircuitBreaker,
+                    FindingCode::CircuitBreaker,
                     format!("{skip}, and are not recovered, until the mode changes."),
                 );
             }

@@ -1,14 +1,15 @@
 //! Limits and risks of a pipeline.
 
 use redrive_topology::diff::{at_most_once_queues, default_type_advice};
+use redrive_topology::finding::{Finding, Severity};
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::QueueType;
 use redrive_topology::names::{self, span};
-use redrive_topology::note_topic::NoteTopic;
 use redrive_topology::observed::Observed;
 use redrive_topology::plan::Step;
 use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
 
-use super::{Level, Note, NoteContext, Notes};
+use super::{NoteContext, Notes};
 use crate::resources::DriftPolicy;
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.
@@ -36,7 +37,7 @@ impl Notes<'_> {
         let sum = span(total);
         if total >= OBJECTIVE {
             self.warn(
-                NoteTopic::Delays,
+                FindingCode::Delays,
                 format!(
                     "The delays add up to at most {sum}. A message that needs all retries misses {GOAL}: shorten or \
                      drop some delays."
@@ -44,14 +45,14 @@ impl Notes<'_> {
             );
         } else if total * 2 > OBJECTIVE {
             self.warn(
-                NoteTopic::Delays,
+                FindingCode::Delays,
                 format!(
                     "The delays add up to at most {sum}, more than half of {GOAL}. Little is left for queueing and \
                      processing."
                 ),
             );
         } else {
-            self.info(NoteTopic::Delays, format!("The delays add up to at most {sum}, well under {GOAL}."));
+            self.info(FindingCode::Delays, format!("The delays add up to at most {sum}, well under {GOAL}."));
         }
     }
 
@@ -59,8 +60,7 @@ impl Notes<'_> {
     pub(super) fn warnings(&mut self) {
         let NoteContext { warnings, plan, observed, .. } = *self.circumstances;
         for warning in warnings {
-            let text = format!("{}.", warning.text);
-            self.found.push(Note { level: Level::Warning, topic: warning.topic, text });
+            self.warn(warning.code, format!("{}.", warning.message));
         }
         let Some((existing, limit)) =
             observed.and_then(|found| Some((found.queues.len(), found.max_queues?)))
@@ -71,7 +71,7 @@ impl Notes<'_> {
             plan.steps.iter().filter(|planned| matches!(planned.step, Step::CreateQueue { .. })).count();
         if new > 0 && existing + new > limit {
             self.warn(
-                NoteTopic::QueueLimit,
+                FindingCode::QueueLimit,
                 format!(
                     "The vhost would have {} queues, and its queue limit (max-queues) is {limit}: raise the limit, or \
                      use fewer delays.",
@@ -86,13 +86,13 @@ impl Notes<'_> {
         let spec = &self.pipeline().spec;
         if spec.source.single_active_consumer && spec.mode != Mode::None {
             self.warn(
-                NoteTopic::Order,
+                FindingCode::RetryOrder,
                 "Later messages overtake one that waits for its retry, even with a single active consumer.",
             );
         }
         if !classic.is_empty() {
             self.warn(
-                NoteTopic::AtMostOnce,
+                FindingCode::AtMostOnce,
                 format!(
                     "Classic queues dead-letter at most once and have one copy: a restart at the wrong moment or a \
                      missing exchange loses messages, and the condition AtLeastOnce will be False. Classic queues of this pipeline: {classic}."
@@ -101,7 +101,7 @@ impl Notes<'_> {
         }
         if spec.mode.has_tiers() && spec.retry_type == QueueType::Quorum && !self.counts_across_queues() {
             self.warn(
-                NoteTopic::Priorities,
+                FindingCode::Priorities,
                 "Don't publish with priorities: in quorum retry queues on RabbitMQ 4.0 high priorities starve the low \
                  ones.",
             );
@@ -114,7 +114,7 @@ impl Notes<'_> {
         let dlq = &pipeline.dlq;
         if let Some(retention) = dead_letter.retention {
             self.info(
-                NoteTopic::Retention,
+                FindingCode::Retention,
                 format!(
                     "Messages in {dlq} are deleted after {}, replayed or not. A change of this time does not apply to \
                      messages that are already in the queue, and newer ones expire only after these are replayed or \
@@ -125,7 +125,7 @@ impl Notes<'_> {
         }
         match dead_letter.max_length {
             Some(most) => self.warn(
-                NoteTopic::MaxLength,
+                FindingCode::MaxLength,
                 format!(
                     "{dlq} refuses more than {most} messages. When it is full, 32 waiting dead letters stop all \
                      dead-lettering of {}. It resumes up to 3m after you make room: set an alert at 80 %.",
@@ -134,7 +134,7 @@ impl Notes<'_> {
             ),
             None if dead_letter.retention.is_none() && self.circumstances.spec.recovery.is_none() => {
                 self.info(
-                    NoteTopic::Growth,
+                    FindingCode::DlqGrowth,
                     format!("Messages stay in {dlq} until you replay or delete them: watch its length."),
                 );
             }
@@ -154,7 +154,7 @@ impl Notes<'_> {
                 ""
             };
             self.info(
-                NoteTopic::External,
+                FindingCode::ExternalQueue,
                 format!(
                     "{name} is declared by its application, as a {} queue without x-dead-letter arguments.{exists}",
                     source.kind
@@ -164,20 +164,20 @@ impl Notes<'_> {
         let foreign: Vec<&str> = pipeline.foreign_exchanges().into_iter().collect();
         if self.circumstances.observed.is_none() && !foreign.is_empty() {
             self.info(
-                NoteTopic::Assumed,
+                FindingCode::ExchangesAssumed,
                 format!("Assumed here: the exchange {} exists.", foreign.join(", ")),
             );
         }
         let limits = [(source.max_length, "messages"), (source.max_length_bytes, "bytes")];
         for (most, unit) in limits.into_iter().filter_map(|(most, unit)| Some((most?, unit))) {
             self.warn(
-                NoteTopic::MaxLength,
+                FindingCode::MaxLength,
                 format!("{name} refuses more than {most} {unit}: publishers must use confirms, and returning retries wait."),
             );
         }
         if let Some(ttl) = source.message_ttl {
             self.warn(
-                NoteTopic::MessageTtl,
+                FindingCode::MessageTtl,
                 format!(
                     "Messages that wait in {name} for {} go to {}, unprocessed. A change of this time does not apply \
                      to messages that are already in the queue, and newer ones expire only after these are consumed.",
@@ -188,19 +188,19 @@ impl Notes<'_> {
         }
         if pipeline.spec.mode == Mode::Broker && pipeline.tiers.iter().any(|tier| tier.shards.len() > 1) {
             self.info(
-                NoteTopic::Plugin,
+                FindingCode::JitterPlugin,
                 "The jitter needs the plugin rabbitmq_random_exchange on every node.",
             );
         }
         if pipeline.spec.mode == Mode::Application && pipeline.tiers.iter().any(|tier| tier.shards.len() > 1)
         {
             self.info(
-                NoteTopic::Jitter,
+                FindingCode::Jitter,
                 "The client picks one of the shards (.s0, .s1, …) of a retry queue at each retry.",
             );
         }
         if pipeline.spec.settings == SettingsSpec::Arguments {
-            self.info(NoteTopic::Arguments, "Limits and retention are queue arguments here: they can't be changed later without new queues.");
+            self.info(FindingCode::QueueArguments, "Limits and retention are queue arguments here: they can't be changed later without new queues.");
         }
     }
 
@@ -216,7 +216,7 @@ impl Notes<'_> {
         }
         if source.ownership == SourceOwnership::Managed {
             self.info(
-                NoteTopic::Declaration,
+                FindingCode::QueueDeclaration,
                 format!(
                     "An application may declare {name} only with exactly the arguments of the client contract: with \
                      others it gets 406 PRECONDITION_FAILED. With source.ownership: Shared it needs only x-queue-type."
@@ -226,28 +226,28 @@ impl Notes<'_> {
         }
         if let Some(highest) = source.max_priority {
             self.info(
-                NoteTopic::Declaration,
+                FindingCode::QueueDeclaration,
                 format!("An application that declares {name} must set x-max-priority: {highest}."),
             );
         }
         let default = self.circumstances.observed.and_then(|observed| observed.default_queue_type);
-        let (level, bare) = match default {
-            Some(default) if default == kind => (Level::Info, "or with none.".to_owned()),
+        let (severity, bare) = match default {
+            Some(default) if default == kind => (Severity::Info, "or with none.".to_owned()),
             Some(default) => (
-                Level::Warning,
+                Severity::Warning,
                 format!(
                     "and not with none: the vhost's default type is {default}, and it would get 406 \
                      PRECONDITION_FAILED, or a {default} queue if it comes first. So {}",
                     default_type_advice(kind, self.circumstances.spec.vhost())
                 ),
             ),
-            None => (Level::Info, format!("or with none where the vhost's default type is {kind}.")),
+            None => (Severity::Info, format!("or with none where the vhost's default type is {kind}.")),
         };
         let verb = if source.ownership == SourceOwnership::Shared { "may declare" } else { "must declare" };
         let text = format!(
             "An application {verb} {name} itself: durable, with the argument x-queue-type: {kind}, {bare}"
         );
-        self.found.push(Note { level, topic: NoteTopic::Declaration.as_str(), text });
+        self.found.push(Finding::new(severity, FindingCode::QueueDeclaration, text));
     }
 
     /// Settings that keep the operator from writing, and missing permissions.
@@ -255,19 +255,19 @@ impl Notes<'_> {
         let spec = self.circumstances.spec;
         if spec.suspend {
             self.warn(
-                NoteTopic::Suspend,
+                FindingCode::Suspend,
                 "The pipeline is suspended: the operator writes nothing until suspend is false.",
             );
         }
         if spec.drift_policy() == DriftPolicy::Report {
             self.info(
-                NoteTopic::DriftPolicy,
+                FindingCode::DriftPolicy,
                 "With driftPolicy: Report the operator reports later differences and does not repair them.",
             );
         }
         if self.circumstances.observed.is_some_and(|observed| observed.operator_policies.is_none()) {
             self.warn(
-                NoteTopic::OperatorPolicies,
+                FindingCode::OperatorPolicies,
                 "This user has no permission to read operator policies: the command can't warn of a dangerous one.",
             );
         }

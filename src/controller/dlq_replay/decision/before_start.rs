@@ -195,7 +195,7 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
     }
     if let Some(mut plan) = planning.plan.clone() {
         plan.shown.for_review = replay.spec.suspend;
-        plan.shown.findings.extend(facts.finished.takeover_finding(replay, pipeline));
+        plan.shown.add_findings(facts.finished.takeover_finding(replay, pipeline));
         return Break(ReplayStep::SavePlan(Box::new(plan)));
     }
     if !planning.is_running {

@@ -36,7 +36,7 @@ pub(super) async fn poll(
 ) -> Result<PollResult, BrokerError> {
     let dead_letter_topic = spec.dead_letter_name();
     let findings = topics.check_dead_letters(&dead_letter_topic, Some(&spec.source.queue.name)).await?;
-    let unreadable = findings.iter().find(|finding| finding.check == FindingCode::DeadLetterTopicForbidden);
+    let unreadable = findings.iter().find(|finding| finding.code == FindingCode::DeadLetterTopicForbidden);
     let blocker = if let Some(finding) = unreadable {
         Some(PollBlocker::UnreadableTopic(finding.message.clone()))
     } else if let Some(topic) = find_missing_topic(broker, spec).await? {

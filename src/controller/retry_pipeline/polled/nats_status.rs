@@ -1,7 +1,7 @@
 //! The conditions and counts of a pipeline with a collector. Pure.
 
 use redrive_replay::count::Count;
-use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
@@ -35,9 +35,8 @@ const BLOCKER_REASONS: [(FindingCode, PipelineReason); 3] = [
 const LOST_ADVISORIES: &str =
     "NATS reports a failure at most once, so a message that fails while a server stops can be missed";
 
-pub(super) fn to_blocker(blockers: &[PreflightFinding]) -> Option<PollBlocker> {
-    let known =
-        BLOCKER_REASONS.iter().find(|(check, _)| blockers.iter().any(|blocker| blocker.check == *check));
+pub(super) fn to_blocker(blockers: &[Finding]) -> Option<PollBlocker> {
+    let known = BLOCKER_REASONS.iter().find(|(code, _)| blockers.iter().any(|blocker| blocker.code == *code));
     let reason = known.map_or(PipelineReason::Blocked, |(_, reason)| *reason);
     let mut texts = Vec::from_iter(blockers.iter().map(|blocker| blocker.message.clone()));
     if reason == PipelineReason::Conflict {
@@ -48,7 +47,7 @@ pub(super) fn to_blocker(blockers: &[PreflightFinding]) -> Option<PollBlocker> {
 }
 
 /// Even the condition of a healthy stream lists what the stream can lose.
-pub(super) fn check_losses(broker: &Broker, findings: &[PreflightFinding]) -> ConditionUpdate {
+pub(super) fn check_losses(broker: &Broker, findings: &[Finding]) -> ConditionUpdate {
     let mut health = to_health(broker, &STREAM_PROBLEMS, findings);
     if health.status == "True" {
         let notes = findings.iter().map(|finding| finding.message.clone());
@@ -169,10 +168,8 @@ mod tests {
         let nats =
             serde_json::json!({"nats": {"secretRef": {"name": "nats"}, "stream": "S", "consumer": "c"}});
         let broker = serde_json::from_value(nats).unwrap();
-        let health = check_losses(
-            &broker,
-            &[PreflightFinding::warning(FindingCode::BacklogOutrunsCopies, String::new())],
-        );
+        let health =
+            check_losses(&broker, &[Finding::warning(FindingCode::BacklogOutrunsCopies, String::new())]);
         assert_eq!(format!("{} {}", health.status, health.reason), "False TerminatedMessagesLost");
     }
 

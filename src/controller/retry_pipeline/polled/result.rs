@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_topology::desired::QueuePurpose;
+use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::Totals;
 use redrive_topology::rights::UsedName;
@@ -83,13 +83,12 @@ impl PollBlocker {
 pub(super) fn to_health(
     broker: &Broker,
     problems: &[(FindingCode, PipelineReason)],
-    findings: &[PreflightFinding],
+    findings: &[Finding],
 ) -> ConditionUpdate {
     let condition = broker.health_condition();
-    let serious =
-        Vec::from_iter(findings.iter().filter(|finding| finding.severity > PreflightSeverity::Info));
+    let serious = Vec::from_iter(findings.iter().filter(|finding| finding.severity > Severity::Info));
     let message = listed(serious.iter().map(|finding| finding.message.clone()).collect());
-    match problems.iter().find(|(check, _)| serious.iter().any(|finding| finding.check == *check)) {
+    match problems.iter().find(|(code, _)| serious.iter().any(|finding| finding.code == *code)) {
         Some((_, reason)) => update(condition, "False", *reason, message),
         None if serious.is_empty() => {
             let noun = broker.capabilities().words.queue;

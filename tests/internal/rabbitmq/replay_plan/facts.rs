@@ -9,8 +9,9 @@ use redrive_replay::dead_letter::failure::Failure;
 use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::exits::{MessageSize, OutgoingMessages};
 use redrive_replay::plan::facts::{PreflightFacts, QueueKind};
-use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::settings::{ReplayTarget, RunCanary, RunGuard};
+use redrive_topology::finding::{Finding, Severity};
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 
@@ -50,14 +51,14 @@ pub(crate) async fn observe(v: &Vhost, from: &str, target: &ReplayTarget) -> Pre
 }
 
 /// The check names of the errors and warnings.
-async fn found(v: &Vhost, target: &ReplayTarget) -> Vec<&'static str> {
-    all_findings(v, target).await.iter().map(|found| found.check).collect()
+async fn found(v: &Vhost, target: &ReplayTarget) -> Vec<FindingCode> {
+    all_findings(v, target).await.iter().map(|found| found.code).collect()
 }
 
 /// Asserts that the finding `check` exists and that its message contains all `parts`.
-async fn says(v: &Vhost, target: &ReplayTarget, check: &str, parts: &[&str]) {
+async fn says(v: &Vhost, target: &ReplayTarget, check: FindingCode, parts: &[&str]) {
     let findings = all_findings(v, target).await;
-    let found = findings.iter().find(|found| found.check == check);
+    let found = findings.iter().find(|found| found.code == check);
     let text = &found.unwrap_or_else(|| panic!("{check} in {findings:?}")).message;
     for part in parts {
         assert!(text.contains(part), "{part:?} in {text:?}");
@@ -65,23 +66,19 @@ async fn says(v: &Vhost, target: &ReplayTarget, check: &str, parts: &[&str]) {
 }
 
 /// The errors and warnings that don't depend on messages.
-async fn all_findings(v: &Vhost, target: &ReplayTarget) -> Vec<PreflightFinding> {
+async fn all_findings(v: &Vhost, target: &ReplayTarget) -> Vec<Finding> {
     findings_for(v, target, &OutgoingMessages::default()).await
 }
 
 /// The errors and warnings, the most severe first.
-async fn findings_for(
-    v: &Vhost,
-    target: &ReplayTarget,
-    outgoing: &OutgoingMessages,
-) -> Vec<PreflightFinding> {
+async fn findings_for(v: &Vhost, target: &ReplayTarget, outgoing: &OutgoingMessages) -> Vec<Finding> {
     let settings = run_settings(v, "dlq", target.clone());
     let queue = open(v, &settings).await;
     let check = queue.check(&settings, false).await.unwrap();
     let mut findings = check.findings(None, outgoing).await.unwrap().hashed;
     drop(check);
     queue.close().await;
-    findings.retain(|found| found.severity > PreflightSeverity::Info);
+    findings.retain(|found| found.severity > Severity::Info);
     findings.sort_by_key(|found| Reverse(found.severity));
     findings
 }
@@ -100,7 +97,7 @@ async fn preflight_accepts_the_queues_of_a_pipeline(#[case] version: Version) {
         v.queue("dlq", QueueType::Quorum, []).await;
         v.queue("work", QueueType::Quorum, []).await;
         fill(&v, "dlq", 2).await;
-        assert_eq!(found(&v, &work()).await, Vec::<&str>::new());
+        assert_eq!(found(&v, &work()).await, []);
         let facts = observe(&v, "dlq", &work()).await;
         let from = facts.from_queue.unwrap();
         assert_eq!((from.ready, from.consumers, from.kind), (Some(2), Some(0), QueueKind::Quorum));
@@ -118,10 +115,10 @@ async fn a_delivery_limit_forbids_reading(#[case] version: Version) {
     in_vhost(version, "limit", async |v| {
         v.queue("dlq", QueueType::Quorum, []).await;
         v.queue("work", QueueType::Quorum, []).await;
-        assert_eq!(found(&v, &work()).await, ["OriginDeliveryLimit"]);
+        assert_eq!(found(&v, &work()).await, [FindingCode::OriginDeliveryLimit]);
         v.queue("other", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
         v.policy("p", "^dlq$", ApplyTo::Queues, [("delivery-limit", 5.into())]).await;
-        assert_eq!(found(&v, &work()).await, ["OriginDeliveryLimit"]);
+        assert_eq!(found(&v, &work()).await, [FindingCode::OriginDeliveryLimit]);
     })
     .await;
 }
@@ -151,8 +148,8 @@ async fn message_over_the_delivery_limit_survives_a_dry_run(#[values(V43, V40)] 
             "reading could delete them",
             r#"{"delivery-limit":-1}"#,
         ];
-        says(&v, &work(), "OriginDeliveryLimit", &parts).await;
-        assert_eq!(all_findings(&v, &work()).await[0].severity, PreflightSeverity::Error);
+        says(&v, &work(), FindingCode::OriginDeliveryLimit, &parts).await;
+        assert_eq!(all_findings(&v, &work()).await[0].severity, Severity::Error);
         v.wait_ready("dlq", 1).await;
 
         v.policy("p", "^dlq$", ApplyTo::Queues, [("delivery-limit", (-1).into())]).await;
@@ -213,15 +210,15 @@ async fn streams_and_single_active_consumers_are_refused(#[values(V43, V40)] ver
             )
             .await;
         assert_eq!(status, 201, "{body}");
-        assert_eq!(found(&v, &work()).await, ["OriginIsStream"]);
+        assert_eq!(found(&v, &work()).await, [FindingCode::OriginIsStream]);
         let parts = ["\"dlq\" is a stream", "redrive export and redrive restore"];
-        says(&v, &work(), "OriginIsStream", &parts).await;
+        says(&v, &work(), FindingCode::OriginIsStream, &parts).await;
         v.raw("DELETE", &format!("/queues/{}/dlq", encode(&v.name)), None).await;
         let arguments = [("x-single-active-consumer", true.into()), ("x-delivery-limit", (-1).into())];
         v.queue("dlq", QueueType::Quorum, arguments).await;
-        assert_eq!(found(&v, &work()).await, ["OriginSingleActiveConsumer"]);
+        assert_eq!(found(&v, &work()).await, [FindingCode::OriginSingleActiveConsumer]);
         let parts = ["wait forever", "with a shovel"];
-        says(&v, &work(), "OriginSingleActiveConsumer", &parts).await;
+        says(&v, &work(), FindingCode::OriginSingleActiveConsumer, &parts).await;
     })
     .await;
 }
@@ -245,16 +242,16 @@ async fn queues_that_drop_messages_and_foreign_consumers_are_reported(#[values(V
             )
             .await
             .unwrap();
-        assert_eq!(found(&v, &work()).await, ["OriginDropsHead", "OriginHasConsumers"]);
+        assert_eq!(found(&v, &work()).await, [FindingCode::OriginDropsHead, FindingCode::OriginHasConsumers]);
         let outgoing = OutgoingMessages::for_queue("work", MessageSize::default());
         let with_exits = findings_for(&v, &work(), &outgoing).await;
-        for check in ["TargetDropsHead", "TargetExpires"] {
-            assert!(with_exits.iter().any(|found| found.check == check), "{check} in {with_exits:?}");
+        for check in [FindingCode::TargetDropsHead, FindingCode::TargetExpires] {
+            assert!(with_exits.iter().any(|found| found.code == check), "{check} in {with_exits:?}");
         }
         let parts = ["\"dlq\" drops its oldest", "from making room", "stop them first"];
-        says(&v, &work(), "OriginDropsHead", &parts).await;
+        says(&v, &work(), FindingCode::OriginDropsHead, &parts).await;
         let parts = ["the queue \"dlq\" has other consumers (1)", "stop them during the replay"];
-        says(&v, &work(), "OriginHasConsumers", &parts).await;
+        says(&v, &work(), FindingCode::OriginHasConsumers, &parts).await;
     })
     .await;
 }
@@ -265,23 +262,23 @@ async fn queues_that_drop_messages_and_foreign_consumers_are_reported(#[values(V
 async fn missing_and_unroutable_targets_are_reported_and_never_created(#[values(V43, V40)] version: Version) {
     in_vhost(version, "nowhere", async |v| {
         readable(&v, "dlq", QueueType::Quorum).await;
-        assert_eq!(found(&v, &ReplayTarget::Queue("typo".to_owned())).await, ["TargetMissing"]);
+        assert_eq!(found(&v, &ReplayTarget::Queue("typo".to_owned())).await, [FindingCode::TargetMissing]);
         let to = |name: &str| ReplayTarget::Exchange {
             name: name.to_owned(),
             routing_key: "orders.created".to_owned(),
         };
-        assert_eq!(found(&v, &to("typo")).await, ["TargetMissing"]);
+        assert_eq!(found(&v, &to("typo")).await, [FindingCode::TargetMissing]);
         v.exchange("bare", "topic", []).await;
-        assert_eq!(found(&v, &to("bare")).await, ["TargetUnroutable"]);
+        assert_eq!(found(&v, &to("bare")).await, [FindingCode::TargetUnroutable]);
         v.exchange("unrouted", "fanout", []).await;
         v.queue("lost", QueueType::Classic, []).await;
         v.bind("unrouted", "lost", "", []).await;
         v.exchange("hiding", "topic", [("alternate-exchange", "unrouted".into())]).await;
         let hidden = found(&v, &to("hiding")).await;
-        assert!(hidden.contains(&"TargetAlternateExchange"), "{hidden:?}");
+        assert!(hidden.contains(&FindingCode::TargetAlternateExchange), "{hidden:?}");
         v.policy("ae", "^bare$", ApplyTo::Exchanges, [("alternate-exchange", "unrouted".into())]).await;
         let hidden = found(&v, &to("bare")).await;
-        assert!(hidden.contains(&"TargetAlternateExchange"), "{hidden:?}");
+        assert!(hidden.contains(&FindingCode::TargetAlternateExchange), "{hidden:?}");
         let queues = v.management.snapshot(&v.name).await.unwrap().queues;
         assert_eq!(queues.keys().collect::<Vec<_>>(), ["dlq", "lost"], "nothing was created");
     })
@@ -302,15 +299,15 @@ async fn routes_are_followed_through_exchanges_and_counted(#[values(V43, V40)] v
         v.bind("shop", "other", "carts.#", []).await;
         let target =
             ReplayTarget::Exchange { name: "shop".to_owned(), routing_key: "orders.created".to_owned() };
-        assert_eq!(found(&v, &target).await, Vec::<&str>::new());
+        assert_eq!(found(&v, &target).await, []);
         assert_eq!(observe(&v, "dlq", &target).await.target.routes(), ["work"]);
         v.bind_exchange("shop", "inner", "#", []).await;
         v.bind_exchange("inner", "shop", "orders.created", []).await;
         v.bind("inner", "copy", "orders.created", []).await;
         assert_eq!(observe(&v, "dlq", &target).await.target.routes(), ["copy", "work"]);
-        assert_eq!(found(&v, &target).await, ["TargetFanout"]);
+        assert_eq!(found(&v, &target).await, [FindingCode::TargetFanout]);
         v.bind("inner", "dlq", "orders.created", []).await;
-        assert_eq!(found(&v, &target).await, ["TargetIsOrigin", "TargetFanout"]);
+        assert_eq!(found(&v, &target).await, [FindingCode::TargetIsOrigin, FindingCode::TargetFanout]);
     })
     .await;
 }
@@ -320,9 +317,9 @@ async fn routes_are_followed_through_exchanges_and_counted(#[values(V43, V40)] v
 async fn missing_origin_queue_is_reported(#[values(V43, V40)] version: Version) {
     in_vhost(version, "gone", async |v| {
         v.queue("work", QueueType::Quorum, []).await;
-        assert_eq!(found(&v, &work()).await, ["OriginMissing"]);
+        assert_eq!(found(&v, &work()).await, [FindingCode::OriginMissing]);
         let parts = ["there is no queue \"dlq\"", "wait until the pipeline is Ready, or correct spec.from"];
-        says(&v, &work(), "OriginMissing", &parts).await;
+        says(&v, &work(), FindingCode::OriginMissing, &parts).await;
     })
     .await;
 }

@@ -8,11 +8,13 @@ use lapin::{BasicProperties, Channel, Confirmation};
 use redrive_replay::cause::sketch::ValueCount;
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::plan::counts::SelectionCounter;
-use redrive_replay::plan::preflight::{PreflightSeverity, RequestedRun};
+use redrive_replay::plan::preflight::RequestedRun;
 use redrive_replay::plan::{PlanInput, PlannedReplay};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, Criteria};
 use redrive_replay::settings::{FailureHandling, KeptReason, ReplayTarget, Rewriting, RunFence, RunPace};
+use redrive_topology::finding::Severity;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 
@@ -118,8 +120,8 @@ async fn real_dead_letters_are_counted_by_reason_origin_and_allowed_header(
         assert_eq!(summary.histogram.headers[0].1.values, tenants);
         // Three messages return to their origin, at 10 per second.
         assert_eq!(plan.expected, Some(Duration::from_millis(300)));
-        let checks: Vec<&str> = plan.findings.iter().map(|finding| finding.check).collect();
-        assert_eq!(checks, ["UnknownOrigin", "NoErrorTypes"]);
+        let checks: Vec<FindingCode> = plan.findings.iter().map(|finding| finding.code).collect();
+        assert_eq!(checks, [FindingCode::UnknownOrigin, FindingCode::NoErrorTypes]);
         assert!(!plan.is_refused());
         v.wait_ready("dlq", 4).await;
     })
@@ -142,8 +144,8 @@ async fn a_second_plan_of_the_same_queue_has_the_same_hash(#[values(V43, V40)] v
     .await;
 }
 
-fn checks(plan: &PlannedReplay) -> Vec<&'static str> {
-    plan.findings.iter().map(|finding| finding.check).collect()
+fn checks(plan: &PlannedReplay) -> Vec<FindingCode> {
+    plan.findings.iter().map(|finding| finding.code).collect()
 }
 
 async fn put(channel: &Channel, properties: BasicProperties, body: &[u8]) {
@@ -166,14 +168,14 @@ async fn plan_warns_if_messages_keep_their_ttl(#[values(V43, V40)] version: Vers
         v.wait_ready("dlq", 3).await;
         let work = ReplayTarget::Queue("work".into());
         let kept = plan_to(&v, Criteria::default(), &work, true).await;
-        assert_eq!(checks(&kept), ["ExpirationKept", "NoErrorTypes"]);
+        assert_eq!(checks(&kept), [FindingCode::ExpirationKept, FindingCode::NoErrorTypes]);
         let warning = &kept.findings[0];
-        assert_eq!(warning.severity, PreflightSeverity::Warning);
+        assert_eq!(warning.severity, Severity::Warning);
         for part in ["keep their own time to live", "(2 in all)", "use expiration Drop"] {
             assert!(warning.message.contains(part), "{part:?} in {:?}", warning.message);
         }
         let dropped = plan_to(&v, Criteria::default(), &work, false).await;
-        assert_eq!(checks(&dropped), ["NoErrorTypes"]);
+        assert_eq!(checks(&dropped), [FindingCode::NoErrorTypes]);
         v.wait_ready("dlq", 3).await;
     })
     .await;
@@ -197,11 +199,11 @@ async fn plan_notes_a_stale_direct_reply_to_address(#[values(V43, V40)] version:
         put(&v.channel, BasicProperties::default().with_reply_to("a queue".into()), b"body").await;
         v.wait_ready("dlq", 2).await;
         let plan = plan_to(&v, Criteria::default(), &ReplayTarget::Queue("work".into()), false).await;
-        let note = plan.findings.iter().find(|finding| finding.check == "StaleReplyTo").unwrap();
-        assert_eq!(note.severity, PreflightSeverity::Info);
+        let note = plan.findings.iter().find(|finding| finding.code == FindingCode::StaleReplyTo).unwrap();
+        assert_eq!(note.severity, Severity::Info);
         assert!(note.message.contains("the reply reaches no client"), "{}", note.message);
         assert_eq!(plan.summary.unwrap().stale_replies, 1);
-        assert!(plan.findings.iter().all(|finding| finding.severity == PreflightSeverity::Info));
+        assert!(plan.findings.iter().all(|finding| finding.severity == Severity::Info));
     })
     .await;
 }

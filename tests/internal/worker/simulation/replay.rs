@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use redrive_replay::message::{Message, Outgoing};
 use redrive_replay::selection::schedule::RecoverySchedule;
+use redrive_topology::finding::Severity;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
@@ -15,7 +16,7 @@ use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, MemoryFixture, TestDirectReplay, TestReplay, WORK_QUEUE, order,
 };
-use crate::resources::{ProgressOutcome, ReplayProgress, Severity};
+use crate::resources::{ProgressOutcome, ReplayProgress};
 
 const OTHER_WORK_QUEUE: &str = "invoices";
 /// The step of the worker's storage at which it is killed. Some messages have moved by then.

@@ -117,7 +117,7 @@ fn plan(replay: &Replay) -> Option<PlannedRoutes> {
     let is_origin = matches!(replay.query.target, ReplayTarget::Origin { .. });
     exits.dropping().is_none().then(|| PlannedRoutes {
         targets: if is_origin { Vec::new() } else { vec!["work".to_owned()] },
-        findings: findings.into_iter().map(|finding| (finding.check.to_owned(), finding.message)).collect(),
+        findings: findings.into_iter().map(|finding| (finding.code.to_string(), finding.message)).collect(),
     })
 }
 

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
-
-use crate::plan::preflight::PreflightFinding;
 
 pub const MIN_IN_SYNC_CONFIG: &str = "min.insync.replicas";
 const UNCLEAN_ELECTION_CONFIG: &str = "unclean.leader.election.enable";
@@ -47,7 +46,7 @@ impl TopicDurability {
         }
     }
 
-    fn check_in_sync(&self) -> Option<PreflightFinding> {
+    fn check_in_sync(&self) -> Option<Finding> {
         let in_sync = self.in_sync?;
         let needed = self.min_in_sync.filter(|needed| in_sync < *needed)?;
         let message = format!(
@@ -55,11 +54,11 @@ impl TopicDurability {
              brokers that are down",
             self.topic
         );
-        Some(PreflightFinding::error(FindingCode::TooFewReplicasInSync, message))
+        Some(Finding::error(FindingCode::TooFewReplicasInSync, message))
     }
 
     /// Whether this topic of Redrive is less durable than a dead-letter topic, or has lost too many replicas for a write.
-    pub fn compare(&self, dead_letters: &Self) -> Option<PreflightFinding> {
+    pub fn compare(&self, dead_letters: &Self) -> Option<Finding> {
         if let Some(finding) = self.check_in_sync() {
             return Some(finding);
         }
@@ -82,7 +81,7 @@ impl TopicDurability {
                 "{own:?} is less durable than the dead-letter topic {other:?}: {}",
                 remedies.join(", and ")
             );
-            return Some(PreflightFinding::warning(FindingCode::TopicLessDurable, message));
+            return Some(Finding::warning(FindingCode::TopicLessDurable, message));
         }
         let message = format!(
             "it is unknown whether {own:?} has the {MIN_IN_SYNC_CONFIG} of {other:?}: grant the ACL DescribeConfigs on \
@@ -90,11 +89,11 @@ impl TopicDurability {
         );
         let could_be_lower =
             dead_letters.min_in_sync.unwrap_or(dead_letters.replicas) > self.min_in_sync.unwrap_or(1);
-        could_be_lower.then(|| PreflightFinding::warning(FindingCode::DurabilityUnknown, message))
+        could_be_lower.then(|| Finding::warning(FindingCode::DurabilityUnknown, message))
     }
 
     /// As [`Self::compare`], for a topic that serves all dead-letter topics. The user may not see each of them.
-    pub fn compare_with_all(&self, visible: &[Self]) -> Option<PreflightFinding> {
+    pub fn compare_with_all(&self, visible: &[Self]) -> Option<Finding> {
         if let Some(finding) = self.check_in_sync() {
             return Some(finding);
         }
@@ -103,10 +102,10 @@ impl TopicDurability {
                 "{:?} has fewer than {USUAL_REPLICAS} replicas, and its user sees no dead-letter topic to compare it with",
                 self.topic
             );
-            return Some(PreflightFinding::warning(FindingCode::DurabilityUnknown, message));
+            return Some(Finding::warning(FindingCode::DurabilityUnknown, message));
         }
         let findings = visible.iter().filter_map(|dead_letters| self.compare(dead_letters));
-        findings.min_by_key(|finding| finding.is_inconclusive())
+        findings.min_by_key(|finding| finding.code.is_inconclusive())
     }
 }
 
@@ -148,10 +147,10 @@ mod tests {
 
     #[rstest]
     #[case(2, None)]
-    #[case(1, Some("TooFewReplicasInSync"))]
+    #[case(1, Some(FindingCode::TooFewReplicasInSync))]
     fn topic_takes_records_only_with_enough_replicas_in_sync(
         #[case] in_sync: u16,
-        #[case] wanted: Option<&str>,
+        #[case] wanted: Option<FindingCode>,
     ) {
         let topic = TopicDurability {
             replicas: 3,
@@ -159,8 +158,8 @@ mod tests {
             min_in_sync: Some(2),
             ..TopicDurability::default()
         };
-        assert_eq!(topic.compare(&topic).map(|finding| finding.check), wanted);
-        assert_eq!(topic.compare_with_all(&[]).map(|finding| finding.check), wanted);
+        assert_eq!(topic.compare(&topic).map(|finding| finding.code), wanted);
+        assert_eq!(topic.compare_with_all(&[]).map(|finding| finding.code), wanted);
     }
 
     #[rstest]
@@ -183,10 +182,10 @@ mod tests {
     #[test]
     fn shared_topic_is_compared_with_the_most_durable_one() {
         let check =
-            |visible: &[TopicDurability]| topic(2, "").compare_with_all(visible).map(|found| found.check);
+            |visible: &[TopicDurability]| topic(2, "").compare_with_all(visible).map(|found| found.code);
         assert_eq!(check(&[topic(1, "1")]), None);
-        assert_eq!(check(&[topic(2, "2"), topic(3, "2")]), Some("TopicLessDurable"));
-        assert_eq!(check(&[]), Some("DurabilityUnknown"));
+        assert_eq!(check(&[topic(2, "2"), topic(3, "2")]), Some(FindingCode::TopicLessDurable));
+        assert_eq!(check(&[]), Some(FindingCode::DurabilityUnknown));
     }
 
     #[rstest]

@@ -1,5 +1,6 @@
 //! A plan's findings about the readers and the partitions of its target.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
@@ -7,7 +8,6 @@ use super::facts::TopicFacts;
 use super::groups::{ReadingGroup, ReadingGroups};
 use crate::kafka::names::is_same_group;
 use crate::kafka::outgoing::OutgoingRecords;
-use crate::plan::preflight::PreflightFinding;
 use crate::plan::settings::RunSettings;
 use crate::settings::setting_names::{NamedSetting, SettingNames};
 
@@ -86,7 +86,7 @@ pub struct TopicTarget {
 
 impl TopicTarget {
     /// `records` is empty before the dead-letter topic is read.
-    pub fn findings(&self, records: &OutgoingRecords) -> Vec<PreflightFinding> {
+    pub fn findings(&self, records: &OutgoingRecords) -> Vec<Finding> {
         let findings = [
             self.check_unknown_settings(),
             self.check_fanout(),
@@ -102,7 +102,7 @@ impl TopicTarget {
         findings.into_iter().flatten().collect()
     }
 
-    fn check_unknown_settings(&self) -> Option<PreflightFinding> {
+    fn check_unknown_settings(&self) -> Option<Finding> {
         let name = &self.topic.name;
         let message = match self.topic.settings {
             None => format!(
@@ -113,33 +113,32 @@ impl TopicTarget {
                 settings.unreported?
             ),
         };
-        self.request.is_automatic.then(|| PreflightFinding::error(FindingCode::TargetForbidden, message))
+        self.request.is_automatic.then(|| Finding::error(FindingCode::TargetForbidden, message))
     }
 
-    fn check_fanout(&self) -> Option<PreflightFinding> {
+    fn check_fanout(&self) -> Option<Finding> {
         let name = &self.topic.name;
         let groups = list_names(self.readers.groups.iter().map(|group| &group.name));
         let count = self.readers.groups.len();
         let reached = format!("{count} consumer groups read {name:?} ({})", self.readers.describe());
         Some(match count {
             0 => return None,
-            1 => PreflightFinding::info(
-                FindingCode::TargetGroup,
-                format!("the consumer group {groups} reads {name:?}"),
-            ),
-            _ if self.request.allows_fanout => PreflightFinding::info(
+            1 => {
+                Finding::info(FindingCode::TargetGroup, format!("the consumer group {groups} reads {name:?}"))
+            }
+            _ if self.request.allows_fanout => Finding::info(
                 FindingCode::TargetFanout,
                 format!("{reached}, and each gets every replayed record"),
             ),
             _ => {
                 let remedy = self.request.fanout_remedy();
                 let message = format!("{reached}, and each would get the records again: {remedy}");
-                PreflightFinding::error(FindingCode::TargetFanout, message)
+                Finding::error(FindingCode::TargetFanout, message)
             }
         })
     }
 
-    fn check_hidden_groups(&self) -> Option<PreflightFinding> {
+    fn check_hidden_groups(&self) -> Option<Finding> {
         if self.readers.is_complete {
             return None;
         }
@@ -151,13 +150,13 @@ impl TopicTarget {
         // A replay topic belongs to one group by the pipeline's own statement.
         if self.request.is_automatic && *name == self.request.work_topic {
             let message = format!("{message}, or {}", self.request.fanout_remedy());
-            return Some(PreflightFinding::error(FindingCode::TargetGroupsUnknown, message));
+            return Some(Finding::error(FindingCode::TargetGroupsUnknown, message));
         }
-        Some(PreflightFinding::warning(FindingCode::TargetGroupsUnknown, message))
+        Some(Finding::warning(FindingCode::TargetGroupsUnknown, message))
     }
 
     /// Groups that share a dead-letter topic each write their own copy of a record.
-    fn check_failed_groups(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_failed_groups(&self, records: &OutgoingRecords) -> Option<Finding> {
         // With a selected group, every record has failed in it, even if it has failed in another one since.
         if records.groups.len() < 2 || self.request.consumer_group.is_some() {
             return None;
@@ -172,11 +171,11 @@ impl TopicTarget {
         );
         if records.copies.has_repeats {
             let message = format!("{mixed}, and can get the same record twice: {select}");
-            return Some(PreflightFinding::error(FindingCode::SeveralGroups, message));
+            return Some(Finding::error(FindingCode::SeveralGroups, message));
         }
         Some(match self.request.allows_fanout {
-            true => PreflightFinding::warning(FindingCode::SeveralGroups, format!("{mixed}: {select}")),
-            false => PreflightFinding::error(
+            true => Finding::warning(FindingCode::SeveralGroups, format!("{mixed}: {select}")),
+            false => Finding::error(
                 FindingCode::SeveralGroups,
                 format!("{mixed}: {}", self.request.or_allow_fanout(select)),
             ),
@@ -184,7 +183,7 @@ impl TopicTarget {
     }
 
     /// Otherwise the records would count as replayed, although only a healthy group has got them.
-    fn check_failed_group_reads(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_failed_group_reads(&self, records: &OutgoingRecords) -> Option<Finding> {
         let readers = &self.readers.groups;
         let mut failed = self.request.consumer_group.iter().chain(&records.groups);
         let absent =
@@ -202,12 +201,9 @@ impl TopicTarget {
         let is_work_topic = records.returns_to_work_topic || has_pipeline && *name == self.request.work_topic;
         if is_work_topic && !self.request.allows_fanout {
             let remedy = self.request.or_allow_fanout("start that group");
-            return Some(PreflightFinding::error(
-                FindingCode::TargetOtherGroup,
-                format!("{problem}: {remedy}"),
-            ));
+            return Some(Finding::error(FindingCode::TargetOtherGroup, format!("{problem}: {remedy}")));
         }
-        Some(PreflightFinding::warning(FindingCode::TargetOtherGroup, problem))
+        Some(Finding::warning(FindingCode::TargetOtherGroup, problem))
     }
 
     fn followed_group(&self, records: &OutgoingRecords) -> Option<ReadingGroup> {
@@ -217,7 +213,7 @@ impl TopicTarget {
         }
     }
 
-    fn check_consumers(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_consumers(&self, records: &OutgoingRecords) -> Option<Finding> {
         let name = &self.topic.name;
         let group = self.followed_group(records);
         match group.as_ref().and_then(|group| group.members) {
@@ -225,7 +221,7 @@ impl TopicTarget {
                 let message = format!(
                     "the consumers of {name:?} can't be counted, so the replay does not wait for one"
                 );
-                Some(PreflightFinding::info(FindingCode::ConsumersUncounted, message))
+                Some(Finding::info(FindingCode::ConsumersUncounted, message))
             }
             Some(0) if self.request.requires_consumers => {
                 let of_group = group
@@ -236,13 +232,13 @@ impl TopicTarget {
                     "{name:?} has no running consumer{of_group}: the replay waits for one, so start one, or use {}",
                     self.request.names.without_consumers()
                 );
-                Some(PreflightFinding::warning(FindingCode::TargetNoConsumers, message))
+                Some(Finding::warning(FindingCode::TargetNoConsumers, message))
             }
             Some(0) if self.readers.groups.is_empty() => {
                 let message = format!(
                     "no consumer group has read {name:?}, and a new group skips the replayed records: start it first, or with auto.offset.reset=earliest"
                 );
-                Some(PreflightFinding::warning(FindingCode::TargetUnread, message))
+                Some(Finding::warning(FindingCode::TargetUnread, message))
             }
             _ => {
                 let is_at_risk = |group: &ReadingGroup| {
@@ -252,57 +248,56 @@ impl TopicTarget {
                     "the group {:?} has no commit in some partitions of {name:?}, and can skip the replayed records there: start its next consumer with auto.offset.reset=earliest",
                     group.filter(is_at_risk)?.name
                 );
-                Some(PreflightFinding::warning(FindingCode::TargetUnread, message))
+                Some(Finding::warning(FindingCode::TargetUnread, message))
             }
         }
     }
 
-    fn check_lag(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_lag(&self, records: &OutgoingRecords) -> Option<Finding> {
         let name = &self.topic.name;
         let limit = self.request.max_lag?;
         let setting = self.request.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH);
         let Some(group) = self.followed_group(records) else {
             let message =
                 format!("{setting} needs the lag of {name:?}: grant the ACL Describe on its consumer group");
-            return Some(PreflightFinding::error(FindingCode::TargetDepth, message));
+            return Some(Finding::error(FindingCode::TargetDepth, message));
         };
         let message =
             format!("the lag of {name:?} is above {setting} ({limit}): the replay waits until it is lower");
-        (group.position.lag > limit).then(|| PreflightFinding::warning(FindingCode::TargetDepth, message))
+        (group.position.lag > limit).then(|| Finding::warning(FindingCode::TargetDepth, message))
     }
 
-    fn check_partitions(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_partitions(&self, records: &OutgoingRecords) -> Option<Finding> {
         let TopicFacts { name, partitions, .. } = &self.topic;
         let is_unplaced = records.has_key_without_partition || records.highest_partition >= Some(*partitions);
         let message = format!(
             "the partition of some records in {name:?} is unknown, so Redrive places their keys as Java's producer does: if the topic's producers use another partitioner, as librdkafka does by default, two consumers can work on one key at the same time. If a header has the partition, name it in frameworkHeaders.partition"
         );
-        (is_unplaced && *partitions > 1)
-            .then(|| PreflightFinding::warning(FindingCode::PartitionUnknown, message))
+        (is_unplaced && *partitions > 1).then(|| Finding::warning(FindingCode::PartitionUnknown, message))
     }
 
-    fn check_moved_keys(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_moved_keys(&self, records: &OutgoingRecords) -> Option<Finding> {
         let TopicFacts { name, partitions, .. } = &self.topic;
         let message = format!(
             "records return to the partitions in which they have failed, but no common partitioner puts their keys there among the {partitions} partitions of {name:?}: if partitions were added, two consumers can work on one key at the same time"
         );
         (records.returns_to_work_topic && *partitions > 1 && !records.placed_keys.fit(*partitions))
-            .then(|| PreflightFinding::warning(FindingCode::KeysMoved, message))
+            .then(|| Finding::warning(FindingCode::KeysMoved, message))
     }
 
-    fn check_size(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_size(&self, records: &OutgoingRecords) -> Option<Finding> {
         let limit = self.topic.settings?.max_message_bytes?;
         let message = format!(
             "some records are too large for {:?}, and stay: raise its max.message.bytes from {limit} to {}",
             self.topic.name, records.largest
         );
-        (records.largest > limit).then(|| PreflightFinding::warning(FindingCode::RecordsTooLarge, message))
+        (records.largest > limit).then(|| Finding::warning(FindingCode::RecordsTooLarge, message))
     }
 
     /// Only for the hash of a plan. [`crate::keys`] counts the records to which it applies.
-    fn check_order(records: &OutgoingRecords) -> Option<PreflightFinding> {
+    fn check_order(records: &OutgoingRecords) -> Option<Finding> {
         let message = "replayed records can overwrite newer data with their key";
         let has_keys = records.has_key_without_partition || records.highest_partition.is_some();
-        has_keys.then(|| PreflightFinding::warning(FindingCode::KeyOrder, message.to_owned()))
+        has_keys.then(|| Finding::warning(FindingCode::KeyOrder, message))
     }
 }

@@ -1,13 +1,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::roles::RouteRole;
 use rstest::rstest;
 
 use super::*;
 use crate::exits::{ExitEffect, ExitKind, ExitQuery, TargetUse};
 use crate::kafka::outgoing::OutgoingRecords;
-use crate::plan::preflight::PreflightFinding;
 
 const DAY: Duration = Duration::from_secs(86_400);
 const LARGE: (&str, &str) = ("max.message.bytes", "2000000");
@@ -41,9 +42,9 @@ fn group(name: &str, members: u64, lag: u64) -> ReadingGroup {
     }
 }
 
-fn summarize(findings: &[PreflightFinding]) -> String {
-    let findings = findings.iter().filter(|finding| finding.check != "TargetGroup");
-    Vec::from_iter(findings.map(|finding| format!("{:?} {}", finding.severity, finding.check))).join(", ")
+fn summarize(findings: &[Finding]) -> String {
+    let findings = findings.iter().filter(|finding| finding.code != FindingCode::TargetGroup);
+    Vec::from_iter(findings.map(|finding| format!("{:?} {}", finding.severity, finding.code))).join(", ")
 }
 
 fn target(groups: &[&str], is_complete: bool) -> TopicTarget {

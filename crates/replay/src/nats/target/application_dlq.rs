@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::findings::ConsumerRequest;
@@ -13,7 +14,6 @@ use crate::nats::format::desired::DUPLICATE_WINDOW;
 use crate::nats::format::{StreamDiscard, StreamInfo};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::nats::words::WORDS;
-use crate::plan::preflight::PreflightFinding;
 
 /// The server forgets an id shortly after the end of its window.
 const ID_EXPIRY_NANOS: u64 = 1_000_000_000;
@@ -59,7 +59,7 @@ impl ConsumerTarget {
         query: &ExitQuery,
         request: ConsumerRequest,
         subjects: &OutgoingSubjects,
-    ) -> Option<PreflightFinding> {
+    ) -> Option<Finding> {
         let dlq = self
             .context
             .application_dlq
@@ -79,8 +79,7 @@ impl ConsumerTarget {
             &format!("raise its {setting}, or replay fewer at a time"),
         );
         let exit = builder.unless_accepted(exit, ExitKind::DlqOverflow);
-        (room < needed)
-            .then(|| PreflightFinding::error(exit.check, format!("{}: {}", exit.cause, exit.remedies())))
+        (room < needed).then(|| Finding::error(exit.check, format!("{}: {}", exit.cause, exit.remedies())))
     }
 
     /// An application may give each failure of a message the same id. Returns the exit, and the time for which it is open.

@@ -1,5 +1,6 @@
 //! A plan's findings about a consumer and its stream.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
@@ -7,7 +8,6 @@ use super::ConsumerTarget;
 use crate::exits::{ExitKind, ExitQuery, TargetExits, TargetPermit};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::exit_findings::exit_findings;
-use crate::plan::preflight::PreflightFinding;
 use crate::plan::settings::RunSettings;
 use crate::settings::setting_names::NamedSetting;
 
@@ -42,7 +42,7 @@ impl ConsumerTarget {
         query: &ExitQuery,
         request: ConsumerRequest,
         subjects: &OutgoingSubjects,
-    ) -> Vec<PreflightFinding> {
+    ) -> Vec<Finding> {
         let mut exits = self.list_exits(query, subjects, request.allows_fanout);
         let mut permit = self.room_permit(query, subjects);
         let full = self
@@ -57,7 +57,7 @@ impl ConsumerTarget {
         let allowed_fanout = self.check_fanout(query, subjects).filter(|_| request.allows_fanout);
         let others = [
             full,
-            allowed_fanout.map(|exit| PreflightFinding::info(exit.check, exit.cause)),
+            allowed_fanout.map(|exit| Finding::info(exit.check, exit.cause)),
             self.check_dlq_room(query, request, subjects),
             self.check_possible_termination(subjects),
             self.check_offline_stream(),
@@ -73,33 +73,33 @@ impl ConsumerTarget {
         findings
     }
 
-    fn describe_subject(&self) -> PreflightFinding {
+    fn describe_subject(&self) -> Finding {
         let message = match self.stored_replay_subject() {
             Some(subject) => format!("the consumer sees the subject {subject:?} instead of the original one"),
             None => "the messages keep their subjects, so core NATS subscribers get them again".to_owned(),
         };
-        PreflightFinding::info(FindingCode::TargetSubject, message)
+        Finding::info(FindingCode::TargetSubject, message)
     }
 
-    fn check_possible_termination(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
+    fn check_possible_termination(&self, subjects: &OutgoingSubjects) -> Option<Finding> {
         let message = format!(
             "the stream {:?} loses a replayed message if the consumer calls term. No message is known to be lost so far, and \
              the replay pauses when it sees a loss",
             self.name.stream()
         );
         (!self.keeps_terminated() && !self.has_lost_failures(subjects))
-            .then(|| PreflightFinding::warning(FindingCode::FailuresDropped, message))
+            .then(|| Finding::warning(FindingCode::FailuresDropped, message))
     }
 
-    fn check_offline_stream(&self) -> Option<PreflightFinding> {
+    fn check_offline_stream(&self) -> Option<Finding> {
         let stream = self.context.offline_stream.as_ref()?;
         let message = format!(
             "the stream {stream:?} is offline, so it is unknown whether it sources the replayed messages"
         );
-        Some(PreflightFinding::warning(FindingCode::StreamOffline, message))
+        Some(Finding::warning(FindingCode::StreamOffline, message))
     }
 
-    fn check_subjects(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
+    fn check_subjects(&self, subjects: &OutgoingSubjects) -> Option<Finding> {
         let unreached = Vec::from_iter(subjects.filters().filter(|subject| !self.reaches_consumer(subject)));
         if unreached.is_empty() || self.context.replay_subject.is_some() {
             return None;
@@ -116,24 +116,24 @@ impl ConsumerTarget {
             list_names(unreached)
         );
         Some(match self.published_subjects(subjects).is_empty() {
-            true => PreflightFinding::error(FindingCode::TargetUnroutable, message),
-            false => PreflightFinding::warning(FindingCode::TargetUnroutable, message),
+            true => Finding::error(FindingCode::TargetUnroutable, message),
+            false => Finding::warning(FindingCode::TargetUnroutable, message),
         })
     }
 
-    fn check_size(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
+    fn check_size(&self, subjects: &OutgoingSubjects) -> Option<Finding> {
         let (limit, setting) = self.size_limit(subjects.longest_subject);
         let message = format!(
             "some messages are too large for the stream {:?}, and stay: raise {setting} for messages of {} bytes",
             self.name.stream(),
             subjects.largest
         );
-        (subjects.largest > limit).then(|| PreflightFinding::warning(FindingCode::MessagesTooLarge, message))
+        (subjects.largest > limit).then(|| Finding::warning(FindingCode::MessagesTooLarge, message))
     }
 
-    fn check_client(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<PreflightFinding> {
+    fn check_client(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<Finding> {
         if let Some(why) = self.describe_pause() {
-            return Some(PreflightFinding::warning(
+            return Some(Finding::warning(
                 FindingCode::TargetPaused,
                 format!("the replay would wait now, because {why}"),
             ));
@@ -146,33 +146,33 @@ impl ConsumerTarget {
         // A client that holds messages may be busy.
         let is_unused = !self.has_client(self) && self.consumer.num_ack_pending == 0;
         (request.requires_client && is_unused)
-            .then(|| PreflightFinding::warning(FindingCode::TargetNoConsumers, message))
+            .then(|| Finding::warning(FindingCode::TargetNoConsumers, message))
     }
 
-    fn check_pending(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<PreflightFinding> {
+    fn check_pending(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<Finding> {
         let limit = request.max_pending.filter(|limit| self.consumer.num_pending > *limit)?;
         let message = format!(
             "the consumer {:?} has more pending messages than {} ({limit}): the replay waits until it has fewer",
             self.name.consumer(),
             query.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH)
         );
-        Some(PreflightFinding::warning(FindingCode::TargetDepth, message))
+        Some(Finding::warning(FindingCode::TargetDepth, message))
     }
 
     /// An adaptive pace takes a message that does not come back for a success.
-    fn check_returns(&self, request: ConsumerRequest) -> Option<PreflightFinding> {
+    fn check_returns(&self, request: ConsumerRequest) -> Option<Finding> {
         let is_unlimited = self.failure_time().is_none() && self.context.application_dlq.is_none();
         if request.is_adaptive && (is_unlimited || !self.keeps_terminated()) {
             let setting = if is_unlimited { "the consumer's max_deliver" } else { "keepTerminated" };
             let message = format!(
                 "an adaptive replay must see every message that fails again: set {setting}, or use a fixed pace"
             );
-            return Some(PreflightFinding::error(FindingCode::ReturnsUnseen, message));
+            return Some(Finding::error(FindingCode::ReturnsUnseen, message));
         }
         let message = format!(
             "the consumer {:?} redelivers without limit, so only terminated messages fail again: set its max_deliver",
             self.name.consumer()
         );
-        is_unlimited.then(|| PreflightFinding::warning(FindingCode::UnlimitedDeliveries, message))
+        is_unlimited.then(|| Finding::warning(FindingCode::UnlimitedDeliveries, message))
     }
 }

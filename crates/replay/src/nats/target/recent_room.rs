@@ -1,11 +1,11 @@
 //! A replayed message is republished too, and can push the only copy of a waiting failure out of the recent messages.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::ConsumerTarget;
 use crate::exits::TargetPermit;
 use crate::nats::outgoing::OutgoingSubjects;
-use crate::plan::preflight::PreflightFinding;
 
 /// More than the server adds to a republished message, apart from its subjects.
 const REPUBLISH_OVERHEAD: u64 = 1024;
@@ -38,9 +38,9 @@ impl ConsumerTarget {
         &self,
         subjects: &OutgoingSubjects,
         limit: Option<u64>,
-    ) -> Option<PreflightFinding> {
+    ) -> Option<Finding> {
         let needed = subjects.count.min(limit.unwrap_or(u64::MAX)).min(self.context.blocked_advisories);
         (self.count_recent_room(subjects)? < needed)
-            .then(|| PreflightFinding::error(FindingCode::FailuresDropped, self.describe_full_recent()))
+            .then(|| Finding::error(FindingCode::FailuresDropped, self.describe_full_recent()))
     }
 }

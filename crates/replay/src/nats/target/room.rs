@@ -1,5 +1,6 @@
 //! How many messages fit into a stream before it deletes its oldest ones, or refuses those of its producers.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::{ConsumerTarget, to_limit};
@@ -8,7 +9,6 @@ use crate::exits::{
 };
 use crate::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
 use crate::nats::outgoing::OutgoingSubjects;
-use crate::plan::preflight::PreflightFinding;
 use crate::settings::setting_names::NamedSetting;
 
 /// The bytes that file storage counts in addition to subject, headers and body. Memory storage counts fewer.
@@ -128,7 +128,7 @@ impl ConsumerTarget {
         query: &ExitQuery,
         subjects: &OutgoingSubjects,
         limit: Option<u64>,
-    ) -> Option<PreflightFinding> {
+    ) -> Option<Finding> {
         let exit =
             self.enforced_limit(query).filter(|_| self.stream.config.retention == StreamRetention::Limits)?;
         let room =
@@ -146,6 +146,6 @@ impl ConsumerTarget {
         let gains_room = room > 0
             && self.count_replaceable().is_some()
             && (self.has_client(self) || !self.busy_time().is_zero());
-        (room < needed && !gains_room).then(|| PreflightFinding::error(FindingCode::TargetFull, message))
+        (room < needed && !gains_room).then(|| Finding::error(FindingCode::TargetFull, message))
     }
 }

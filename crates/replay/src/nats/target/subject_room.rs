@@ -1,5 +1,6 @@
 //! How many messages fit into their subjects, in a stream with `max_msgs_per_subject`.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::{ConsumerTarget, to_limit};
@@ -8,7 +9,6 @@ use crate::exits::{
 };
 use crate::nats::format::{StreamRetention, is_literal_subject, subject_matches};
 use crate::nats::outgoing::OutgoingSubjects;
-use crate::plan::preflight::PreflightFinding;
 
 impl ConsumerTarget {
     pub(super) fn subject_exit(&self, query: &ExitQuery) -> Option<TargetExit> {
@@ -74,7 +74,7 @@ impl ConsumerTarget {
         query: &ExitQuery,
         subjects: &OutgoingSubjects,
         limit: Option<u64>,
-    ) -> Option<PreflightFinding> {
+    ) -> Option<Finding> {
         let exit = self
             .enforced_subject_limit(query)
             .filter(|_| self.stream.config.retention == StreamRetention::Limits)?;
@@ -84,7 +84,6 @@ impl ConsumerTarget {
             None => total.min(subjects.max_per_subject() + 1),
         };
         let message = format!("{}, and the selected messages can fill one: {}", exit.cause, exit.remedies());
-        (self.count_subject_room(subjects) < needed)
-            .then(|| PreflightFinding::error(FindingCode::TargetFull, message))
+        (self.count_subject_room(subjects) < needed).then(|| Finding::error(FindingCode::TargetFull, message))
     }
 }

@@ -1,3 +1,4 @@
+use redrive_topology::finding::Severity;
 use rstest::rstest;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -5,7 +6,6 @@ use serde_json::{Value, json};
 use super::*;
 use crate::exits::{ExitKind, TargetPermit};
 use crate::nats::outgoing::OutgoingSubjects;
-use crate::plan::preflight::PreflightSeverity;
 
 fn patched<T: DeserializeOwned>(mut config: Value, patch: Value) -> T {
     json_patch::merge(&mut config, &patch);
@@ -67,8 +67,8 @@ impl Replay {
 
     fn problems(&self) -> String {
         let findings = self.target.findings(&self.query, self.request, &self.subjects);
-        let problems = findings.iter().filter(|finding| finding.severity != PreflightSeverity::Info);
-        Vec::from_iter(problems.map(|finding| format!("{:?} {}", finding.severity, finding.check))).join(", ")
+        let problems = findings.iter().filter(|finding| finding.severity != Severity::Info);
+        Vec::from_iter(problems.map(|finding| format!("{:?} {}", finding.severity, finding.code))).join(", ")
     }
 }
 

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
 use jiff::Timestamp;
+use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 
 use super::*;
@@ -61,12 +62,12 @@ fn replay(criteria: Criteria) -> ReplayClassifier {
 }
 
 /// The number of selected messages, and the findings.
-fn plan(classifier: ReplayClassifier, messages: Vec<Message>, ready: u64) -> (u64, Vec<&'static str>) {
+fn plan(classifier: ReplayClassifier, messages: Vec<Message>, ready: u64) -> (u64, Vec<FindingCode>) {
     let criteria = classifier.selection().criteria().clone();
     let mut counter = SelectionCounter::new(classifier, PLANNED, &[]);
     messages.into_iter().for_each(|message| counter.add(message));
     let findings = counter.findings(Some(ready), &criteria, SettingNames::Fields);
-    (counter.counts().matching, findings.iter().map(|finding| finding.check).collect())
+    (counter.counts().matching, findings.iter().map(|finding| finding.code).collect())
 }
 
 fn ids(ages: impl IntoIterator<Item = i64>) -> Criteria {
@@ -79,7 +80,7 @@ fn ids(ages: impl IntoIterator<Item = i64>) -> Criteria {
 #[case::late_count(10, 0, true)]
 fn plan_says_when_groups_may_have_more_messages(#[case] seen: i64, #[case] ready: u64, #[case] wanted: bool) {
     let (_, checks) = plan(replay(Criteria::default()), group("a", seen), ready);
-    assert_eq!(checks.contains(&"UnseenMessages"), wanted);
+    assert_eq!(checks.contains(&FindingCode::UnseenMessages), wanted);
 }
 
 #[rstest]
@@ -94,16 +95,16 @@ fn selection_may_take_any_prefix_of_a_group(
     #[case] is_refused: bool,
 ) {
     let (_, checks) = plan(replay(criteria), [group("a", seen), group("b", 2)].concat(), 0);
-    assert_eq!(checks.contains(&"GroupSplit"), is_refused);
+    assert_eq!(checks.contains(&FindingCode::GroupSplit), is_refused);
 }
 
 #[test]
 fn time_of_sending_does_not_make_a_failure_old() {
     let time = Timestamp::from_second(PLANNED.timestamp().as_second() - 1).ok();
     let before = replay(Criteria { failed_before: time, ..Criteria::default() });
-    assert_eq!(plan(before, group("a", 3), 3), (0, vec!["UnknownAge"]));
+    assert_eq!(plan(before, group("a", 3), 3), (0, vec![FindingCode::UnknownAge]));
     let after = replay(Criteria { failed_after: time, ..Criteria::default() });
-    assert!(plan(after, group("a", 3), 3).1.contains(&"GroupSplit"));
+    assert!(plan(after, group("a", 3), 3).1.contains(&FindingCode::GroupSplit));
 }
 
 #[test]
@@ -159,7 +160,10 @@ fn plan_reports_blocked_and_late_messages() {
         dead_letter(ORDERS, "a", 1),
         dead_letter(ORDERS, "b", -1),
     ];
-    assert_eq!(plan(replay(Criteria::default()), messages, 4), (1, vec!["GroupBlocked", "AfterCutOff"]));
+    assert_eq!(
+        plan(replay(Criteria::default()), messages, 4),
+        (1, vec![FindingCode::GroupBlocked, FindingCode::AfterCutOff])
+    );
 }
 
 #[rstest]

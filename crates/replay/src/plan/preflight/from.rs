@@ -1,11 +1,12 @@
 //! Findings about the replayed queue.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::duration;
 use redrive_topology::read_safety::ReadRefusal;
 
 use super::super::facts::{PreflightFacts, QueueFacts, QueueKind};
-use super::{PreflightFindings, RequestedRun, span};
+use super::{RequestedRun, span};
 use crate::settings::setting_names::{NamedSetting, SettingNames};
 
 pub(super) fn check(
@@ -13,7 +14,7 @@ pub(super) fn check(
     refusals: &[ReadRefusal],
     asked: &RequestedRun,
     names: SettingNames,
-    found: &mut PreflightFindings,
+    found: &mut Vec<Finding>,
 ) {
     let name = &facts.from;
     let Some(queue) = &facts.from_queue else {
@@ -21,29 +22,31 @@ pub(super) fn check(
             "there is no queue {name:?}: wait until the pipeline is Ready, or correct {}",
             names.full_name(NamedSetting::FROM)
         );
-        return found.error(FindingCode::OriginMissing, message);
+        return found.push(Finding::error(FindingCode::OriginMissing, message));
     };
     if !queue.available {
         let message = format!("the queue {name:?} does not answer: wait until its nodes are running again");
-        found.error(FindingCode::OriginUnavailable, message);
+        found.push(Finding::error(FindingCode::OriginUnavailable, message));
     }
     if queue.kind == QueueKind::Stream {
         let message = format!(
             "{name:?} is a stream, from which no messages can be moved: copy them to a queue with redrive export and redrive restore, and replay that queue"
         );
-        return found.error(FindingCode::OriginIsStream, message);
+        return found.push(Finding::error(FindingCode::OriginIsStream, message));
     }
-    refusals.iter().for_each(|refusal| found.error(refusal.check, &refusal.message));
+    refusals.iter().for_each(|refusal| found.push(Finding::error(refusal.check, &refusal.message)));
     check_expiry(queue, names, found);
     check_consumers(queue, found);
     check_deadline(facts, queue, asked, found);
     if queue.ready == Some(0) {
-        found
-            .info(FindingCode::OriginEmpty, format!("the queue {name:?} is empty: there is nothing to move"));
+        found.push(Finding::info(
+            FindingCode::OriginEmpty,
+            format!("the queue {name:?} is empty: there is nothing to move"),
+        ));
     }
 }
 
-fn check_expiry(queue: &QueueFacts, names: SettingNames, found: &mut PreflightFindings) {
+fn check_expiry(queue: &QueueFacts, names: SettingNames, found: &mut Vec<Finding>) {
     let name = &queue.name;
     if let Some(ttl) = queue.message_ttl {
         let message = format!(
@@ -51,17 +54,17 @@ fn check_expiry(queue: &QueueFacts, names: SettingNames, found: &mut PreflightFi
             duration(ttl),
             names.pipeline_advice(". If Redrive declares the queue, raise deadLetter.retention")
         );
-        found.info(FindingCode::OriginExpires, message);
+        found.push(Finding::info(FindingCode::OriginExpires, message));
     }
 }
 
-fn check_consumers(queue: &QueueFacts, found: &mut PreflightFindings) {
+fn check_consumers(queue: &QueueFacts, found: &mut Vec<Finding>) {
     if let Some(consumers) = queue.consumers.filter(|count| *count > 0) {
         let message = format!(
             "the queue {:?} has other consumers ({consumers}), which take messages that the plan counts: stop them during the replay",
             queue.name
         );
-        found.warning(FindingCode::OriginHasConsumers, message);
+        found.push(Finding::warning(FindingCode::OriginHasConsumers, message));
     }
 }
 
@@ -70,7 +73,7 @@ fn check_deadline(
     facts: &PreflightFacts,
     queue: &QueueFacts,
     asked: &RequestedRun,
-    found: &mut PreflightFindings,
+    found: &mut Vec<Finding>,
 ) {
     let Some(longest) = facts.consumer_timeout().filter(|longest| asked.deadline >= *longest) else { return };
     let message = format!(
@@ -78,5 +81,5 @@ fn check_deadline(
         queue.name,
         span(longest)
     );
-    found.info(FindingCode::ConsumerTimeout, message);
+    found.push(Finding::info(FindingCode::ConsumerTimeout, message));
 }

@@ -1,9 +1,10 @@
 //! Findings about the messages.
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::super::counts::SelectionCounts;
-use super::{PlannedRead, PreflightFindings, RequestedRun, describe_superseded};
+use super::{PlannedRead, RequestedRun, describe_superseded};
 use crate::selection::classifier::UnjudgedMessages;
 use crate::settings::KeptReason;
 use crate::settings::setting_names::{NamedSetting, SettingNames};
@@ -18,16 +19,16 @@ pub(super) fn check(
     asked: &RequestedRun,
     counts: &SelectionCounts,
     names: SettingNames,
-    found: &mut PreflightFindings,
+    found: &mut Vec<Finding>,
 ) {
     let words = read.broker.capabilities().words;
     let unmovable = counts.left.get(&KeptReason::Unmovable).copied().unwrap_or_default();
     // An earlier finding has the exact reason, if that is known.
-    if found.0.iter().all(|finding| finding.check != FindingCode::Unmovable) {
+    if found.iter().all(|finding| finding.code != FindingCode::Unmovable) {
         warn(found, FindingCode::Unmovable, unmovable, read.broker.sentences().unmovable, words);
     }
     check_selected(asked, counts, names, found, words);
-    found.0.extend(counts.failure_route.clone());
+    found.extend(counts.failure_route.clone());
     check_compatibility(counts, names, found, words);
     check_edit(counts, found, words);
     check_unselected(read, counts, names, found);
@@ -40,14 +41,14 @@ pub(super) fn check(
             names.name(NamedSetting::SCAN_LIMIT),
             messages = words.messages
         );
-        found.warning(FindingCode::ScanLimit, message);
+        found.push(Finding::warning(FindingCode::ScanLimit, message));
     }
     if !read.is_discard && counts.stale_replies > 0 {
         let message = format!(
             "some {} expect a reply on a closed channel: they are moved, but the reply reaches no client",
             words.messages
         );
-        found.info(FindingCode::StaleReplyTo, message);
+        found.push(Finding::info(FindingCode::StaleReplyTo, message));
     }
     let types = &counts.histogram.error_types;
     if counts.matching > 0 && types.values.is_empty() {
@@ -57,7 +58,7 @@ pub(super) fn check(
             messages = words.messages,
             message = words.message
         );
-        found.info(FindingCode::NoErrorTypes, message);
+        found.push(Finding::info(FindingCode::NoErrorTypes, message));
     }
 }
 
@@ -65,7 +66,7 @@ fn check_selected(
     asked: &RequestedRun,
     counts: &SelectionCounts,
     names: SettingNames,
-    found: &mut PreflightFindings,
+    found: &mut Vec<Finding>,
     words: BrokerWords,
 ) {
     let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
@@ -141,7 +142,7 @@ fn describe_replay_limit(names: SettingNames) -> (String, String) {
 fn check_compatibility(
     counts: &SelectionCounts,
     names: SettingNames,
-    found: &mut PreflightFindings,
+    found: &mut Vec<Finding>,
     words: BrokerWords,
 ) {
     let setting = names.name(NamedSetting::ALLOW_INCOMPATIBLE);
@@ -168,21 +169,21 @@ fn check_compatibility(
     );
 }
 
-fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings, words: BrokerWords) {
+fn check_edit(counts: &SelectionCounts, found: &mut Vec<Finding>, words: BrokerWords) {
     let reasons = counts.left.iter().filter_map(|(why, count)| match why {
         KeptReason::EditNotApplicable(why) => Some(format!("{why} ({count} in all)")),
         _ => None,
     });
     let reasons = Vec::from_iter(reasons).join("; ");
     if !reasons.is_empty() {
-        found.warning(
+        found.push(Finding::warning(
             FindingCode::EditNotApplicable,
             format!(
                 "some {messages} can't be edited, and stay in the {queue}: {reasons}",
                 queue = words.queue,
                 messages = words.messages
             ),
-        );
+        ));
     }
 }
 
@@ -191,10 +192,10 @@ fn check_unselected(
     read: PlannedRead,
     counts: &SelectionCounts,
     names: SettingNames,
-    found: &mut PreflightFindings,
+    found: &mut Vec<Finding>,
 ) {
     let words = read.broker.capabilities().words;
-    let explains_age = found.0.iter().any(|finding| finding.check == FindingCode::UnknownAge);
+    let explains_age = found.iter().any(|finding| finding.code == FindingCode::UnknownAge);
     let mut count = |check, count, message: &str| warn(found, check, count, message, words);
     count(
         FindingCode::OtherQueues,
@@ -239,7 +240,7 @@ fn check_unselected(
 fn check_unmatched(
     counts: &SelectionCounts,
     names: SettingNames,
-    found: &mut PreflightFindings,
+    found: &mut Vec<Finding>,
     words: BrokerWords,
 ) {
     let mut count = |check, count, message: &str| warn(found, check, count, message, words);
@@ -264,14 +265,14 @@ fn check_unmatched(
     check_causes(counts, found, words);
 }
 
-fn check_causes(counts: &SelectionCounts, found: &mut PreflightFindings, words: BrokerWords) {
+fn check_causes(counts: &SelectionCounts, found: &mut Vec<Finding>, words: BrokerWords) {
     let is_unexplained = counts.unjudged == UnjudgedMessages::default()
         && !counts.left.keys().any(|why| {
             matches!(why, KeptReason::OtherQueue | KeptReason::Superseded | KeptReason::EditNotApplicable(_))
         });
     if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
         let message = format!("no {} matches select.causes and the other selectors", words.message);
-        found.warning(FindingCode::NoSuchCause, message);
+        found.push(Finding::warning(FindingCode::NoSuchCause, message));
     }
 }
 
@@ -285,14 +286,14 @@ fn describe_unknown_age(names: SettingNames) -> String {
     )
 }
 
-fn warn(found: &mut PreflightFindings, check: FindingCode, count: u64, message: &str, words: BrokerWords) {
+fn warn(found: &mut Vec<Finding>, code: FindingCode, count: u64, message: &str, words: BrokerWords) {
     if count > 0 {
-        found.warning(check, format!("some {} {message} ({count} in all)", words.messages));
+        found.push(Finding::warning(code, format!("some {} {message} ({count} in all)", words.messages)));
     }
 }
 
 /// Warns if the headers that a replay adds may not fit into the header frame.
-fn check_room(read: PlannedRead, counts: &SelectionCounts, found: &mut PreflightFindings) {
+fn check_room(read: PlannedRead, counts: &SelectionCounts, found: &mut Vec<Finding>) {
     let words = read.broker.capabilities().words;
     let most = read.max_header_size as usize;
     if most == 0 || read.is_discard || counts.largest_headers + ADDED <= most {
@@ -303,5 +304,5 @@ fn check_room(read: PlannedRead, counts: &SelectionCounts, found: &mut Preflight
         counts.largest_headers,
         messages = words.messages
     );
-    found.warning(FindingCode::HeadersRoom, message);
+    found.push(Finding::warning(FindingCode::HeadersRoom, message));
 }

@@ -11,13 +11,13 @@ mod target;
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 use redrive_topology::read_safety::ReadRefusal;
 
 use super::counts::SelectionCounts;
 use super::facts::PreflightFacts;
-pub use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::message::broker::BrokerKind;
 use crate::settings::RunGuard;
 use crate::settings::setting_names::SettingNames;
@@ -64,18 +64,18 @@ pub struct RequestedRun {
 pub fn object_findings(
     facts: &PreflightFacts,
     refusals: &[ReadRefusal],
-    exits: Vec<PreflightFinding>,
+    exits: Vec<Finding>,
     asked: RequestedRun,
     guard: &RunGuard,
     names: SettingNames,
-) -> Vec<PreflightFinding> {
-    let mut found = PreflightFindings::default();
+) -> Vec<Finding> {
+    let mut found = Vec::new();
     from::check(facts, refusals, &asked, names, &mut found);
     target::check(facts, &asked, guard, names, &mut found);
     // An exit knows the routes of the selected messages, so its finding is the more exact one.
-    found.0.retain(|general| exits.iter().all(|exit| exit.check != general.check));
-    found.0.extend(exits);
-    found.0
+    found.retain(|general| exits.iter().all(|exit| exit.code != general.code));
+    found.extend(exits);
+    found
 }
 
 /// What the findings about messages must know of their read, on any broker.
@@ -91,42 +91,19 @@ pub struct PlannedRead {
 
 /// A broker's findings and those about the selected messages, the most severe first.
 pub fn with_message_findings(
-    of_broker: Vec<PreflightFinding>,
+    of_broker: Vec<Finding>,
     read: PlannedRead,
     asked: RequestedRun,
     summary: Option<&SelectionCounts>,
     names: SettingNames,
-) -> Vec<PreflightFinding> {
-    let mut found = PreflightFindings(of_broker);
+) -> Vec<Finding> {
+    let mut findings = of_broker;
     if let Some(summary) = summary {
-        messages::check(read, &asked, summary, names, &mut found);
+        messages::check(read, &asked, summary, names, &mut findings);
     }
-    let mut findings = found.0;
     // The sort is stable, so findings of one severity keep their order.
     findings.sort_by_key(|finding| Reverse(finding.severity));
     findings
-}
-
-/// The findings so far.
-#[derive(Default)]
-struct PreflightFindings(Vec<PreflightFinding>);
-
-impl PreflightFindings {
-    fn add(&mut self, severity: PreflightSeverity, check: FindingCode, message: impl Into<String>) {
-        self.0.push(PreflightFinding::new(severity, check, message.into()));
-    }
-
-    fn error(&mut self, check: FindingCode, message: impl Into<String>) {
-        self.add(PreflightSeverity::Error, check, message);
-    }
-
-    fn warning(&mut self, check: FindingCode, message: impl Into<String>) {
-        self.add(PreflightSeverity::Warning, check, message);
-    }
-
-    fn info(&mut self, check: FindingCode, message: impl Into<String>) {
-        self.add(PreflightSeverity::Info, check, message);
-    }
 }
 
 /// Formats a duration for users.

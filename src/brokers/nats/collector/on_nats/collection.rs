@@ -5,6 +5,7 @@ use redrive_replay::nats::format::ConsumerName;
 use redrive_replay::nats::format::desired::StreamRole;
 use redrive_testkit::nats::{Answer, Nats, NatsTrio, TestMessage, sorted_bodies};
 use redrive_testkit::patience::eventually;
+use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 use serde_json::json;
 use tokio::sync::Notify;
@@ -129,7 +130,7 @@ async fn parallel_collectors_on_three_nodes_copy_each_message_once_after_a_full_
     }
     stream.fail(&numbered(600), Answer::Nak).await;
     stream.nats.update_stream(DLQ, json!({"max_msgs": 10})).await;
-    assert_eq!(stream.collect().await, Some("DeadLetterQueueFull"));
+    assert_eq!(stream.collect().await, Some(FindingCode::DeadLetterQueueFull));
     stream.nats.update_stream(DLQ, json!({"max_msgs": -1})).await;
     assert_eq!(tokio::join!(stream.collect(), stream.collect(), stream.collect()), (None, None, None));
     assert_eq!((stream.dead_letters().await, stream.totals().await), (numbered(600), [600, 0, 0]));
@@ -240,7 +241,7 @@ async fn full_queue_leaves_the_originals_until_it_has_room() {
     stream.nats.update_stream(DLQ, json!({"max_msgs": 2})).await;
     stream.fail(&["a", "b"], Answer::Nak).await;
     stream.fail(&["c"], Answer::Nak).await;
-    assert_eq!(stream.collect().await, Some("DeadLetterQueueFull"));
+    assert_eq!(stream.collect().await, Some(FindingCode::DeadLetterQueueFull));
     assert_eq!(sorted_bodies(&stream.nats.messages("S").await), ["c"]);
     assert!(stream.counts().await.waiting_since.is_some());
 

@@ -1,8 +1,9 @@
 //! Declaring, repairing and deleting streams loses no message, and changes only Redrive's streams.
 
-use redrive_replay::plan::preflight::PreflightSeverity;
 use redrive_testkit::nats::{Answer, Nats, TestMessage};
 use redrive_testkit::patience::eventually;
+use redrive_topology::finding::Severity;
+use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 use serde_json::json;
 
@@ -17,9 +18,9 @@ async fn delete(stream: &CollectedStream) -> StreamDeletion {
     stream.collector().delete(&stream.spec.queue, &stream.spec.owner, mode, &Term::unlimited()).await.unwrap()
 }
 
-async fn assert_blocked(stream: &CollectedStream, check: &str) {
+async fn assert_blocked(stream: &CollectedStream, code: FindingCode) {
     let comparison = stream.declare().await;
-    assert_eq!(Vec::from_iter(comparison.blockers.iter().map(|blocker| blocker.check)), [check]);
+    assert_eq!(Vec::from_iter(comparison.blockers.iter().map(|blocker| blocker.code)), [code]);
     assert_eq!(comparison.changes, []);
 }
 
@@ -30,29 +31,29 @@ async fn drift_stops_the_collection_and_its_repair_keeps_messages_and_limits() {
     stream.collect().await;
     stream.nats.update_stream(DLQ, json!({"discard": "old", "max_msgs": 1, "max_age": 1_u64 << 50})).await;
     stream.fail(&["b"], Answer::Nak).await;
-    assert_eq!(stream.collect().await, Some("DeadLetterQueueDrift"));
+    assert_eq!(stream.collect().await, Some(FindingCode::DeadLetterQueueDrift));
 
     let planned = stream.collector().compare(&stream.spec).await.unwrap();
     assert_eq!(planned.changes[0].to_string(), format!("update stream {DLQ} (discard, max_age)"));
     assert_eq!(stream.declare().await, planned);
-    assert_eq!(stream.collect().await, Some("DeadLetterQueueFull"));
+    assert_eq!(stream.collect().await, Some(FindingCode::DeadLetterQueueFull));
     assert_eq!(stream.dead_letters().await, ["a"]);
 
     stream.nats.update_stream(DLQ, json!({"sealed": true})).await;
-    assert_blocked(&stream, "ImmutableSetting").await;
+    assert_blocked(&stream, FindingCode::ImmutableSetting).await;
 }
 
 #[tokio::test]
 async fn streams_of_another_owner_change_only_in_a_takeover() {
     let mut stream = CollectedStream::declared("limits", false).await;
     stream.spec.owner = "cluster/shop/other".to_owned();
-    assert_blocked(&stream, "NotOwned").await;
+    assert_blocked(&stream, FindingCode::NotOwned).await;
     assert!(matches!(delete(&stream).await, StreamDeletion::NotOwned { .. }));
 
     stream.spec.previous_owner = Some(OWNER.to_owned());
     assert_eq!(stream.declare().await.changes.len(), 3);
     stream.nats.update_stream(DLQ, json!({"metadata": null})).await;
-    assert_blocked(&stream, "NotOwned").await;
+    assert_blocked(&stream, FindingCode::NotOwned).await;
 }
 
 #[tokio::test]
@@ -62,9 +63,9 @@ async fn nothing_is_declared_after_the_term_or_for_an_unfit_consumer() {
     term.end();
     assert!(matches!(stream.collector().declare(&stream.spec, &term).await, Err(BrokerError::TermOver)));
     stream.nats.delete_consumer("S", "c").await;
-    assert_blocked(&stream, "SourceNotFound").await;
+    assert_blocked(&stream, FindingCode::SourceNotFound).await;
     stream.nats.create_consumer("S", "c", json!({"ack_policy": "all"})).await;
-    assert_blocked(&stream, "AckPolicy").await;
+    assert_blocked(&stream, FindingCode::AckPolicy).await;
     assert_eq!(stream.nats.stream_names().await, ["S"]);
 }
 
@@ -96,7 +97,7 @@ async fn work_queue_that_captures_the_advisories_is_refused() {
     let stream = CollectedStream::undeclared(Nats::start().await, json!({})).await;
     let config = json!({"subjects": ["$JS.EVENT.ADVISORY.>"], "retention": "workqueue"});
     stream.nats.create_stream("EVENTS", config).await;
-    assert_blocked(&stream, "AdvisoriesCaptured").await;
+    assert_blocked(&stream, FindingCode::AdvisoriesCaptured).await;
 }
 
 #[rstest]
@@ -184,7 +185,10 @@ async fn dead_letter_that_is_confirmed_during_a_deletion_is_kept() {
 async fn drift_of_the_recent_messages_is_reported_and_repaired() {
     let stream = CollectedStream::declared("interest", true).await;
     stream.nats.update_stream(RECENT, json!({"subjects": ["other"]})).await;
-    assert_eq!(stream.collector().findings(QUEUE).await.unwrap()[0].check, "TerminatedMessagesLost");
+    assert_eq!(
+        stream.collector().findings(QUEUE).await.unwrap()[0].code,
+        FindingCode::TerminatedMessagesLost
+    );
     stream.declare().await;
     stream.fail(&["a"], Answer::term("")).await;
     stream.collect().await;
@@ -205,8 +209,7 @@ async fn read_warnings(stream: &CollectedStream) -> String {
     let [checked, declared] =
         [stream.collector().findings(QUEUE).await.unwrap(), stream.declare().await.findings].map(
             |findings| {
-                let warnings =
-                    findings.into_iter().filter(|finding| finding.severity > PreflightSeverity::Info);
+                let warnings = findings.into_iter().filter(|finding| finding.severity > Severity::Info);
                 String::from_iter(warnings.map(|finding| finding.message))
             },
         );

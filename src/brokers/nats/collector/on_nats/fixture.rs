@@ -2,6 +2,7 @@
 
 use redrive_testkit::nats::{Answer, Nats, TestMessage, merged, sorted_bodies};
 use redrive_testkit::patience::eventually;
+use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 
 use crate::brokers::interface::{CollectorCounts, CollectorSpec, DeadLetterCollector, StreamComparison};
@@ -60,8 +61,8 @@ impl CollectedStream {
     }
 
     /// Returns the check that has stopped the collector.
-    pub(super) async fn collect(&self) -> Option<&'static str> {
-        self.collector().collect(QUEUE).await.unwrap().map(|finding| finding.check)
+    pub(super) async fn collect(&self) -> Option<FindingCode> {
+        self.collector().collect(QUEUE).await.unwrap().map(|finding| finding.code)
     }
 
     pub(super) async fn counts(&self) -> CollectorCounts {

@@ -1123,6 +1123,50 @@ spec:
                     minLength: 2
                     pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                     type: string
+                  facts:
+                    properties:
+                      compactedTarget:
+                        type: boolean
+                      groupsDigest:
+                        maxLength: 64
+                        type: string
+                      originals:
+                        properties:
+                          queue:
+                            maxLength: 255
+                            type: string
+                          retention:
+                            maxLength: 32
+                            type: string
+                        type: object
+                      routes:
+                        properties:
+                          alternateExchange:
+                            type: boolean
+                          incomplete:
+                            type: boolean
+                          withoutReturns:
+                            items:
+                              maxLength: 255
+                              type: string
+                            maxItems: 64
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          withoutRoute:
+                            items:
+                              maxLength: 255
+                              type: string
+                            maxItems: 64
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        type: object
+                      subject:
+                        properties:
+                          replacement:
+                            maxLength: 1024
+                            type: string
+                        type: object
+                    type: object
                   findings:
                     description: What the checks found.
                     items:

@@ -25,6 +25,7 @@ mod retry_pipeline;
 pub(crate) mod rules;
 mod schema;
 mod selection;
+mod stored;
 
 pub use conditions::{Condition, Time};
 pub use death_reason::DeathReason;

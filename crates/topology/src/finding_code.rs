@@ -499,7 +499,6 @@ documented_names! {
         /// The selection takes a message of a FIFO group without the earlier messages of that group, which would break
         /// their order. Select the earlier messages too, or discard them first.
         GroupSplit,
-        // The message must end with the digest of the stored list, which a worker reads from there.
         /// The plan for a FIFO queue covers the listed message groups, each in its order and up to the time of the
         /// plan. Check that these are the groups that you meant.
         MessageGroups,
@@ -556,7 +555,6 @@ documented_names! {
         /// The target stream is sealed, and accepts no messages. Export the dead letters, and let the application
         /// publish them to another stream.
         TargetSealed,
-        // A run compares the message with the plan's, so its wording must not change.
         /// The finding reports the subject with which the consumer gets the replayed messages. If they keep their
         /// original subjects, core NATS subscribers also get them again. To avoid that, set the pipeline's
         /// `broker.nats.replaySubject`.

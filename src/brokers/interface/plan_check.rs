@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::exits::OutgoingMessages;
+use redrive_replay::exits::{OutgoingMessages, TargetExit};
+use redrive_replay::nats::target::DeliveredSubject;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_topology::finding::Finding;
 
@@ -38,12 +39,16 @@ pub(crate) struct PlanFacts {
     pub(crate) is_refused: bool,
     /// The replay exchange of the settings, if it works.
     pub(crate) replay_exchange: Option<String>,
+    /// The subject with which the consumer gets the messages. `None` on a broker without subjects.
+    pub(crate) subject: Option<DeliveredSubject>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PlanFindings {
     /// An approval covers these: they are part of the plan's hash.
     pub(crate) hashed: Vec<Finding>,
+    /// The exits that these findings report. `None` if a run compares no routes with its plan.
+    pub(crate) exits: Option<Vec<TargetExit>>,
     /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
     pub(crate) originals_problem: Option<&'static str>,
     /// Why messages can't keep their routing key. It can pass, so the hash leaves it out.

@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::exits::{RouteOutages, RunDepth, TargetExits, UnverifiedExits};
 use redrive_replay::message::Outgoing;
+use redrive_replay::nats::target::DeliveredSubject;
 use redrive_replay::plan::full_queue::FullQueueRisk;
 pub(crate) use redrive_replay::policy::TargetReport;
 use redrive_replay::results::progress::QueuePosition;
@@ -69,8 +70,8 @@ pub(crate) struct TransferFacts {
     pub(crate) originals_problem: Option<&'static str>,
     /// The queues that the target reaches now.
     pub(crate) routes: Vec<String>,
-    /// What a plan would report now about the subject of the messages. `None` on a broker without subjects.
-    pub(crate) subject_finding: Option<String>,
+    /// The subject with which the consumer would get the messages now. `None` on a broker without subjects.
+    pub(crate) subject: Option<DeliveredSubject>,
     /// The queues of the settings, with the current routes.
     pub(crate) queues: PipelineQueues,
     /// The maximum size of a message's properties and headers, in bytes; 0 for no limit.

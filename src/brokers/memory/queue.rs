@@ -180,6 +180,7 @@ impl MemoryPlanCheck {
             ready: state.queues.get(&settings.from).map(|queue| queue.ready()),
             routes: Vec::from_iter(target.filter(|_| missing.is_none()).cloned()),
             is_refused: missing.is_some(),
+            subject: None,
             replay_exchange: settings.replay_exchange.clone().filter(is_usable),
         };
         Self { facts, refusal: missing.map(|name| format!("there is no queue {name:?}")) }

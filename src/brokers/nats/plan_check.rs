@@ -54,6 +54,7 @@ impl NatsPlanCheck {
         if let Some(target) = watch.reader.first().cloned() {
             let request = ConsumerRequest::new(settings);
             check.facts.routes.push(target.name.work_queue());
+            check.facts.subject = Some(target.delivered_subject());
             check.check_messages =
                 Box::new(move |outgoing| target.findings(&query, request, &outgoing.subjects));
         } else {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
-use redrive_replay::exits::OutgoingMessages;
+use redrive_replay::exits::{OutgoingMessages, TargetExit};
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
@@ -14,7 +14,7 @@ use redrive_topology::finding_code::FindingCode;
 use super::watch::{PolledWatch, TargetReader};
 use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
 
-type OutgoingCheck = Box<dyn Fn(&OutgoingMessages) -> Vec<Finding> + Send + Sync>;
+type OutgoingCheck<T> = Box<dyn Fn(&OutgoingMessages) -> Vec<T> + Send + Sync>;
 
 pub(in crate::brokers) struct PolledCheck<R: TargetReader> {
     pub(in crate::brokers) facts: PlanFacts,
@@ -23,7 +23,9 @@ pub(in crate::brokers) struct PolledCheck<R: TargetReader> {
     /// The findings that don't depend on the messages.
     pub(in crate::brokers) general: Vec<Finding>,
     /// Makes the other findings. It gets no messages before the queue is read.
-    pub(in crate::brokers) check_messages: OutgoingCheck,
+    pub(in crate::brokers) check_messages: OutgoingCheck<Finding>,
+    /// Lists the exits behind those findings, if a run compares the routes of failures with its plan.
+    pub(in crate::brokers) list_exits: Option<OutgoingCheck<TargetExit>>,
     pub(in crate::brokers) leased_failure_time: Option<Duration>,
 }
 
@@ -36,6 +38,7 @@ impl<R: TargetReader> PolledCheck<R> {
             watch: None,
             general: Vec::from_iter(origin),
             check_messages: Box::new(|_| Vec::new()),
+            list_exits: None,
             leased_failure_time: None,
         }
     }
@@ -47,10 +50,8 @@ impl<R: TargetReader> PolledCheck<R> {
     }
 
     pub(in crate::brokers) fn to_transfer_facts(&self, settings: &RunSettings) -> TransferFacts {
-        let findings = self.list_findings(&OutgoingMessages::default());
-        let subject = findings.into_iter().find(|finding| finding.code == FindingCode::TargetSubject);
         TransferFacts {
-            subject_finding: subject.map(|finding| finding.message),
+            subject: self.facts.subject.clone(),
             refusal: self.refusal(),
             originals_problem: self.originals_problem(),
             routes: self.facts.routes.clone(),
@@ -85,6 +86,7 @@ impl<R: TargetReader> PlanCheck for PolledCheck<R> {
     ) -> BoxFuture<'a, Result<PlanFindings, BrokerError>> {
         Box::pin(ready(Ok(PlanFindings {
             hashed: self.list_findings(outgoing),
+            exits: self.list_exits.as_ref().map(|list| list(outgoing)),
             originals_problem: self.originals_problem(),
             routing_key_problem: None,
         })))

@@ -1,6 +1,6 @@
 //! Checks the queues or the function that a run touches, for its plan and again before its start.
 
-use redrive_replay::exits::{MIN_RETENTION, TargetExits, describe_time};
+use redrive_replay::exits::{MIN_RETENTION, OutgoingMessages, TargetExits, describe_time};
 use redrive_replay::plan::exit_findings::exit_findings;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
@@ -46,13 +46,14 @@ impl SqsPlanCheck {
                     format!("the consumers of {name:?} can't be counted: check that one is running");
                 self.general.push(Finding::info(FindingCode::ConsumersUncounted, message));
             }
+            let list_exits = {
+                let (name, target, query) = (name.clone(), target.clone(), watch.query.clone());
+                move |outgoing: &OutgoingMessages| list_target_exits(&name, &target, &query, outgoing)
+            };
+            self.list_exits = Some(Box::new(list_exits.clone()));
             let name = name.clone();
-            let query = watch.query.clone();
             self.check_messages = Box::new(move |outgoing| {
-                let exits = TargetExits {
-                    exits: list_target_exits(&name, &target, &query, outgoing),
-                    ..TargetExits::default()
-                };
+                let exits = TargetExits { exits: list_exits(outgoing), ..TargetExits::default() };
                 let mut findings = exit_findings(&exits, &exits.to_permit());
                 findings.extend(check_size(&name, &target, outgoing.largest_sqs_message));
                 findings

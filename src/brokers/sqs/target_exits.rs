@@ -245,17 +245,22 @@ mod tests {
     }
 
     #[rstest]
-    #[case::removed(None, None, Drops)]
-    #[case::redirected(None, Some("other"), Drops)]
-    #[case::never_set(Some("NoDeadLetterQueue"), None, Unverified)]
-    #[case::always_elsewhere(Some("FailuresElsewhere"), Some("other"), Unverified)]
+    #[case::removed(Some("dlq"), None, Drops)]
+    #[case::redirected(Some("dlq"), Some("other"), Drops)]
+    #[case::never_set(None, None, Unverified)]
+    #[case::always_elsewhere(Some("other"), Some("other"), Unverified)]
     fn redrive_policy_that_differs_from_the_plan_holds_the_run(
-        #[case] finding: Option<&str>,
+        #[case] planned_dlq: Option<&str>,
         #[case] dlq: Option<&str>,
         #[case] effect: ExitEffect,
     ) {
-        let findings = Vec::from_iter(finding.map(|check| (check.to_owned(), String::new())));
-        let planned = Some(PlannedRoutes { targets: vec!["orders".to_owned()], findings });
+        let exits = list_target_exits(
+            "orders",
+            &orders(planned_dlq, 30, 3_600),
+            &query(),
+            &OutgoingMessages::default(),
+        );
+        let planned = Some(PlannedRoutes::new(vec!["orders".to_owned()], &exits, &[]));
         let query = ExitQuery { planned, ..query() };
         let exits =
             list_target_exits("orders", &orders(dlq, 30, 3_600), &query, &OutgoingMessages::default());

@@ -6,13 +6,13 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
-use redrive_replay::settings::{KeptReason, ReplayTarget, millis};
+use redrive_replay::settings::{KeptReason, ReplayTarget};
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names;
 
-use crate::resources::{ReplayPlan, sufficient_deadline};
+use crate::resources::{ReplayPlan, StoredOriginals, sufficient_deadline};
 
 /// A finding for missed messages. The scan limit and other consumers have their own findings.
 pub(super) fn check_coverage(
@@ -80,7 +80,8 @@ pub(in crate::replay_worker) fn check_originals(
     problem: Option<&str>,
     words: BrokerWords,
 ) -> Option<Finding> {
-    let queue = run.originals_queue()?;
+    let originals = StoredOriginals::of(run)?;
+    let queue = &originals.queue;
     let is_target = routes
         .contains(queue)
         .then(|| format!("is also the target: correct {}", run.names.full_name(NamedSetting::TO)));
@@ -93,13 +94,13 @@ pub(in crate::replay_worker) fn check_originals(
             FindingCode::Edit,
             format!("the {} are edited, and {queue:?} keeps their originals", words.messages),
         ),
-        None => Finding::info(FindingCode::OriginalsKept, describe_kept_originals(run, queue, words)),
+        None => Finding::info(FindingCode::OriginalsKept, describe_kept_originals(&originals, words)),
     })
 }
 
-fn describe_kept_originals(run: &RunSettings, queue: &str, words: BrokerWords) -> String {
-    let retention = run.edit.as_ref().and_then(|edit| edit.retention);
-    let retention = retention.map(|time| format!(" for {}", names::duration(millis(time).cast_signed())));
+fn describe_kept_originals(originals: &StoredOriginals, words: BrokerWords) -> String {
+    let StoredOriginals { queue, retention } = originals;
+    let retention = retention.map(|time| format!(" for {}", names::duration(time.as_millis())));
     format!("{queue:?} keeps the originals of the {}{}", words.messages, retention.unwrap_or_default())
 }
 
@@ -125,23 +126,17 @@ pub(in crate::replay_worker) fn check_planned_originals(
     shown: &ReplayPlan,
     words: BrokerWords,
 ) -> Option<String> {
-    let planned = shown.finding(FindingCode::OriginalsKept)?;
-    // Released versions have stored the common words on every broker.
-    let is_planned_queue = run.originals_queue().is_some_and(|queue| {
-        [words, BrokerWords::COMMON]
-            .iter()
-            .any(|words| describe_kept_originals(run, queue, *words) == planned)
-    });
-    let changed = match run.originals_queue() {
-        Some(queue) if planned.contains(&format!("{queue:?}")) => "originalsRetention",
+    let planned = shown.facts().originals.clone()?;
+    let changed = match StoredOriginals::of(run) {
+        Some(current) if current == planned => return None,
+        Some(current) if current.queue == planned.queue => "originalsRetention",
         Some(_) => "originalsQueue",
         None => "keepOriginals",
     };
-    (!is_planned_queue).then(|| {
-        format!(
-            "the plan reports that {planned}, but replayPolicy.{changed} has changed since: make a new replay"
-        )
-    })
+    Some(format!(
+        "the plan reports that {}, but replayPolicy.{changed} has changed since: make a new replay",
+        describe_kept_originals(&planned, words)
+    ))
 }
 
 /// Without exchanges, only the dead letters themselves show that their queue is shared.

@@ -1,5 +1,6 @@
 //! Plans a replay: finds out what it would do, without moving anything.
 
+mod facts;
 mod failing_causes;
 pub(super) mod findings;
 mod keys;
@@ -30,6 +31,7 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
+use self::facts::collect_facts;
 use self::failing_causes::check_failing_causes;
 pub(crate) use self::findings::check_discard;
 use self::findings::{
@@ -193,8 +195,10 @@ pub(crate) async fn complete_plan(
     findings.splice(..0, check_adaptive_reach(run, to_read, words));
     findings.extend(failing);
     findings.extend(queue.is_depth_estimated().then(|| estimated_depth_finding(words)));
-    findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
-    findings
+    let facts = collect_facts(run, &planned, check.facts(), found.exits.as_deref());
+    planned.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
+    planned
+        .findings
         .extend(found.routing_key_problem.map(|why| Finding::warning(FindingCode::RoutingKeyReplaced, why)));
     let mut shown = ReplayPlan {
         settings_hash: Some(settings_hash(run)),
@@ -204,6 +208,7 @@ pub(crate) async fn complete_plan(
         made: Time(made),
         end_offsets: queue.end_offsets().map(Into::into),
         keys: keys.as_ref().map(to_planned_keys),
+        stored_facts: Some(facts),
         ..planned.into()
     };
     if is_discard {

@@ -3,17 +3,13 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::{PlannedFacts, RunSettings};
 use redrive_replay::settings::ReplayTarget;
-use redrive_topology::finding::Severity;
-use redrive_topology::finding_code::FindingCode;
 
-use super::LATER_FINDINGS;
 use crate::brokers::interface::Broker;
-use crate::resources::{MAX_PLAN_ITEMS, ReplayPlan};
+use crate::resources::{ReplayPlan, StoredFacts};
 
 /// Everything about a replay that does not change while a worker runs.
 pub(crate) struct WorkerPlan {
@@ -38,7 +34,7 @@ pub(crate) struct WorkerPlan {
 impl WorkerPlan {
     /// Whether `messages` match the digest in the plan.
     pub(in crate::replay_worker) fn is_intact(&self) -> bool {
-        self.shown.stored_digest() == self.messages.as_ref().map(|all| all.digest()).as_deref()
+        self.shown.stored_digest() == self.messages.as_ref().map(|all| all.digest())
     }
 
     /// Adds the facts of the plan to the settings. `messages` remains only for an exact plan.
@@ -50,9 +46,7 @@ impl WorkerPlan {
             self.run.limits.messages =
                 Some(self.run.limits.messages.map_or(planned, |limit| limit.min(planned)));
         }
-        let allows_compaction = self.shown.findings.iter().any(|finding| {
-            finding.code == FindingCode::TargetCompacted && finding.severity == Severity::Info
-        });
+        let StoredFacts { routes, allows_compaction, .. } = self.shown.facts().into_owned();
         if allows_compaction {
             self.run.outdated = OutdatedSelector::Exclude;
         }
@@ -60,23 +54,10 @@ impl WorkerPlan {
             allows_compaction,
             end_offsets: self.shown.end_offsets.clone().map(Into::into),
             is_exact: self.messages.is_some(),
-            routes: self.to_planned_routes(),
+            routes: routes.map(|routes| routes.into_planned(self.shown.routes.clone())),
             groups,
         };
         self
-    }
-
-    /// `None` if the plan has checked no exits, or may have omitted routes or findings.
-    fn to_planned_routes(&self) -> Option<PlannedRoutes> {
-        let ReplayPlan { matching, routes, findings, .. } = &self.shown;
-        let is_complete = routes.len() < MAX_PLAN_ITEMS && findings.len() < MAX_PLAN_ITEMS - LATER_FINDINGS;
-        (*matching > 0 && is_complete).then(|| PlannedRoutes {
-            targets: routes.clone(),
-            findings: findings
-                .iter()
-                .map(|finding| (finding.code.as_str().to_owned(), finding.message.clone()))
-                .collect(),
-        })
     }
 
     pub(in crate::replay_worker) fn limit(&self) -> Option<i64> {

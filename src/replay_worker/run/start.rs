@@ -1,6 +1,7 @@
 //! Decides whether a run may start or continue. Hours may have passed since its plan. Pure.
 
 use redrive_replay::exits::ExitKind;
+use redrive_replay::nats::target::DeliveredSubject;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
@@ -70,9 +71,10 @@ pub(super) fn refuse_other_framework(plan: &WorkerPlan) -> Option<String> {
 
 /// Another subject can reach receivers that no approver has seen. This also ends a run that has started.
 pub(super) fn refuse_other_subject(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
-    let current = transfer.facts().subject_finding.as_deref()?;
+    let current = transfer.facts().subject.as_ref()?;
+    let planned = plan.shown.facts().subject.clone().map(DeliveredSubject::from);
     let why = "the pipeline's replaySubject has changed since the plan was made: make a new replay";
-    (plan.shown.finding(FindingCode::TargetSubject) != Some(current)).then(|| why.to_owned())
+    (planned.as_ref() != Some(current)).then(|| why.to_owned())
 }
 
 fn compare_routes(current: &[String], planned: &[String], words: BrokerWords) -> Option<String> {

@@ -22,10 +22,11 @@ impl ReplayPlan {
             list.count()
         );
         self.add_findings([Finding::info(FindingCode::MessageGroups, message)]);
+        self.stored_facts.get_or_insert_default().groups_digest = Some(digest);
     }
 
     pub(crate) fn moves_groups(&self) -> bool {
-        self.finding(FindingCode::MessageGroups).is_some()
+        self.facts().groups_digest.is_some()
     }
 
     /// Whether a worker needs the list of the plan's messages or groups.
@@ -33,10 +34,10 @@ impl ReplayPlan {
         self.stored_digest().is_some()
     }
 
-    pub(crate) fn stored_digest(&self) -> Option<&str> {
+    pub(crate) fn stored_digest(&self) -> Option<String> {
         match &self.exact {
-            Some(exact) => Some(&exact.digest),
-            None => self.finding(FindingCode::MessageGroups)?.rsplit(' ').next(),
+            Some(exact) => Some(exact.digest.clone()),
+            None => self.facts().groups_digest.clone(),
         }
     }
 
@@ -82,6 +83,6 @@ mod tests {
     fn digest_fits_into_the_status_despite_long_names() {
         let plan = bound(1, 0);
         assert_eq!(plan.stored_digest().unwrap(), PlannedMessages::from_bytes(&[1; 8]).digest());
-        assert!(plan.findings[0].message.len() <= MAX_FINDING);
+        assert!(plan.findings[0].message.ends_with(&plan.stored_digest().unwrap()));
     }
 }

@@ -19,6 +19,7 @@ mod run;
 mod stage;
 mod status;
 mod stayed;
+mod stored_facts;
 mod stored_finding;
 
 pub use accepted_loss::AcceptedLoss;
@@ -38,6 +39,7 @@ use serde::{Deserialize, Serialize};
 pub use stage::StageFields;
 pub use status::*;
 pub use stayed::{StayReason, StayedMessages};
+pub use stored_facts::{StoredFacts, StoredOriginals, StoredRoutes, StoredSubject};
 pub use stored_finding::{StoredCode, StoredFinding};
 
 use super::conditions::{Condition, ReplayCondition, ReplayReason};

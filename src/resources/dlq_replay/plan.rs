@@ -41,6 +41,7 @@ impl From<PlannedReplay> for ReplayPlan {
             cut_off: None,
             end_offsets: None,
             keys: None,
+            stored_facts: None,
             for_review: false,
             made: now(),
             in_queue: count(plan.in_queue),

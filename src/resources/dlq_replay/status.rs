@@ -9,6 +9,7 @@ use super::super::{Condition, Duration, ReplayOperation, Time, is_false, schema}
 use super::cause_result::CauseResult;
 use super::stage::StageFields;
 use super::stayed::StayedMessages;
+use super::stored_facts::StoredFacts;
 use super::stored_finding::StoredFinding;
 
 /// The status of a replay, written by the operator and the replay worker.
@@ -191,6 +192,10 @@ pub struct ReplayPlan {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "atomic"))]
     pub findings: Vec<StoredFinding>,
+    /// What the worker compares with the broker and the pipeline. The hash does not cover it.
+    // Read it with `facts()`, because not every stored plan has it.
+    #[serde(default, rename = "facts", skip_serializing_if = "Option::is_none")]
+    pub stored_facts: Option<StoredFacts>,
     /// The expected duration at the configured pace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_duration: Option<Duration>,

@@ -5,6 +5,7 @@ mod controls;
 mod deadline;
 mod failures;
 mod guard;
+mod plan_facts;
 mod released_queue;
 mod returns;
 mod rounds;

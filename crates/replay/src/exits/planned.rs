@@ -1,30 +1,41 @@
 //! What a plan has reported about the routes of its target. A run takes no route that users have not seen.
 
+use std::collections::BTreeSet;
+
+use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-/// Begins the finding for messages that take an alternate exchange. The same check also reports one that is unused.
-pub(super) const ALTERNATE_CAUSE_PREFIX: &str = "messages for ";
+use super::TargetExit;
 
-/// A plan stores no routes of failures, but has a finding for each one that does not lead to the DLQ.
+/// A plan has no list of the routes of failures, but names each queue whose route does not lead to the DLQ.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlannedRoutes {
     /// The queues that the target has reached. Empty for a replay to the origin.
     pub targets: Vec<String>,
-    /// The check and the text of every finding.
-    pub findings: Vec<(String, String)>,
+    /// The queues that had no dead-letter exchange or redrive policy.
+    pub without_route: BTreeSet<String>,
+    /// The queues whose dead-letter route did not end in a queue that the run watches.
+    pub without_returns: BTreeSet<String>,
+    /// Whether the target may have reached further queues.
+    pub is_incomplete: bool,
+    /// Whether selected messages took an alternate exchange.
+    pub takes_alternate: bool,
 }
 
 impl PlannedRoutes {
-    fn texts<'a>(&'a self, checks: &'a [FindingCode]) -> impl Iterator<Item = &'a str> {
-        self.findings
-            .iter()
-            .filter(|(check, _)| checks.iter().any(|code| check == code.as_str()))
-            .map(|(_, text)| text.as_str())
-    }
-
-    fn reports(&self, checks: &[FindingCode], queue: &str) -> bool {
-        // The findings of earlier versions don't name their only target.
-        self.texts(checks).any(|text| self.targets == [queue] || text.contains(&format!("{queue:?}")))
+    /// `exits` and `findings` are those that the plan reports.
+    pub fn new(targets: Vec<String>, exits: &[TargetExit], findings: &[Finding]) -> Self {
+        let queues_with = |codes: [FindingCode; 2]| {
+            exits.iter().filter(|exit| codes.contains(&exit.check)).map(|exit| exit.queue.clone()).collect()
+        };
+        Self {
+            targets,
+            without_route: queues_with([FindingCode::NoDeadLetterExchange, FindingCode::NoDeadLetterQueue]),
+            without_returns: queues_with([FindingCode::FailuresElsewhere, FindingCode::FailuresDropped]),
+            is_incomplete: findings.iter().any(|finding| finding.code == FindingCode::RoutesUnknown),
+            // A finding with this code can also report an alternate exchange that no message takes.
+            takes_alternate: exits.iter().any(|exit| exit.check == FindingCode::TargetAlternateExchange),
+        }
     }
 
     pub(super) fn has_target(&self, queue: &str) -> bool {
@@ -33,23 +44,15 @@ impl PlannedRoutes {
 
     /// Whether the plan counts on a dead-letter route of this queue.
     pub fn expects_route(&self, queue: &str) -> bool {
-        !self.reports(&[FindingCode::NoDeadLetterExchange, FindingCode::NoDeadLetterQueue], queue)
+        !self.without_route.contains(queue)
     }
 
     /// Whether it counts on that route to end in a queue that the run watches.
     pub fn expects_returns(&self, queue: &str) -> bool {
-        self.expects_route(queue)
-            && !self.reports(&[FindingCode::FailuresElsewhere, FindingCode::FailuresDropped], queue)
-    }
-
-    pub(super) fn knows_all_routes(&self) -> bool {
-        self.texts(&[FindingCode::RoutesUnknown]).next().is_none()
+        self.expects_route(queue) && !self.without_returns.contains(queue)
     }
 
     pub(super) fn expects_alternate(&self) -> bool {
-        !self.knows_all_routes()
-            || self
-                .texts(&[FindingCode::TargetAlternateExchange])
-                .any(|text| text.starts_with(ALTERNATE_CAUSE_PREFIX))
+        self.is_incomplete || self.takes_alternate
     }
 }

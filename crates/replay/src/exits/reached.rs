@@ -8,7 +8,6 @@ use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::trace::RouteTracer;
 
 use super::outgoing::{MAX_KEYS, OutgoingMessages};
-use super::planned::ALTERNATE_CAUSE_PREFIX;
 use super::remedy::RESTORE_ROUTE;
 use super::replay_exchange::check_replay_exchange;
 use super::vhost::VhostState;
@@ -100,7 +99,7 @@ fn alternate_exit(
         && !queues.iter().all(is_work_queue);
     let effect = if is_unplanned { ExitEffect::Drops } else { ExitEffect::Unverified };
     let cause = format!(
-        "{ALTERNATE_CAUSE_PREFIX}{exchange:?} with the key {key:?} go to the alternate exchange {alternate:?} and count as moved"
+        "messages for {exchange:?} with the key {key:?} go to the alternate exchange {alternate:?} and count as moved"
     );
     TargetExit::for_route(FindingCode::TargetAlternateExchange, effect, cause, BIND_QUEUE, query.names)
 }
@@ -108,7 +107,7 @@ fn alternate_exit(
 /// A queue that was bound to the target exchange after the plan.
 fn unplanned_queue_exit(query: &ExitQuery, reached: &ReachedQueues) -> Option<TargetExit> {
     let ReplayTarget::Exchange { name, .. } = &query.target else { return None };
-    let planned = query.planned.as_ref().filter(|planned| planned.knows_all_routes())?;
+    let planned = query.planned.as_ref().filter(|planned| !planned.is_incomplete)?;
     let is_planned = |queue: &str| {
         planned.has_target(queue) || replaced_queue(queue).is_some_and(|old| planned.has_target(old))
     };

@@ -1,7 +1,7 @@
 //! Checks the queues and exchanges that a run touches, for its plan and again before its start.
 
 use futures::future::BoxFuture;
-use redrive_replay::exits::{OutgoingMessages, RunDepth};
+use redrive_replay::exits::{OutgoingMessages, RunDepth, TargetExit};
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::exit_findings::exit_findings;
 use redrive_replay::plan::facts::PreflightFacts;
@@ -60,6 +60,7 @@ impl<'a> ObjectCheck<'a> {
             ready: objects.from_queue.as_ref().and_then(|queue| queue.ready),
             routes: objects.target.routes(),
             is_refused: false,
+            subject: None,
             replay_exchange: settings.replay_exchange.clone().filter(|_| routing_key_problem.is_none()),
         };
         let refusals = read_refusals(read_facts, settings.reader);
@@ -103,21 +104,28 @@ impl<'a> ObjectCheck<'a> {
         Box::pin(watch).await.map(Some)
     }
 
-    async fn exit_findings(&self, messages: &OutgoingMessages) -> Result<Vec<Finding>, BrokerError> {
-        let Some(watch) = self.watch_target(messages.clone()).await? else { return Ok(Vec::new()) };
-        let exits = watch.current();
-        if let Some(why) = exits.outages.hold {
+    /// The exits that the plan reports, and their findings.
+    async fn check_exits(
+        &self,
+        messages: &OutgoingMessages,
+    ) -> Result<(Vec<TargetExit>, Vec<Finding>), BrokerError> {
+        let Some(watch) = self.watch_target(messages.clone()).await? else { return Ok(Default::default()) };
+        let mut listed = watch.current();
+        if let Some(why) = listed.outages.hold {
             return Err(BrokerError::node_down("replay now".to_owned(), why));
         }
-        let depths = self.reader.depths(exits.counted_queues()).await?;
-        let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
-        // The queue for the originals has a check of its own, which covers more than its exits.
-        findings.retain(|finding| finding.code != FindingCode::OriginalsQueue);
-        if messages.is_empty() && !messages.has_over_limit {
-            // No message can move, but the start would take an unreported missing route for a change.
-            findings.retain(|finding| finding.code == FindingCode::NoDeadLetterExchange);
-        }
-        Ok(findings)
+        let depths = self.reader.depths(listed.counted_queues()).await?;
+        let mut findings = exit_findings(&listed, &watch.permit(&depths, RunDepth::default()));
+        let is_reported = |code| match code {
+            // The queue for the originals has a check of its own, which covers more than its exits.
+            FindingCode::OriginalsQueue => false,
+            // Even if no message can move, the start would take an unreported missing route for a change.
+            FindingCode::NoDeadLetterExchange => true,
+            _ => !messages.is_empty() || messages.has_over_limit,
+        };
+        findings.retain(|finding| is_reported(finding.code));
+        listed.exits.retain(|exit| is_reported(exit.check));
+        Ok((listed.exits, findings))
     }
 
     pub(super) async fn originals_problem(&self) -> Result<Option<&'static str>, BrokerError> {
@@ -148,27 +156,29 @@ impl PlanCheck for ObjectCheck<'_> {
     ) -> BoxFuture<'a, Result<PlanFindings, BrokerError>> {
         Box::pin(async move {
             let selected = selected.filter(|selected| selected.matching > 0);
-            let mut exits = Vec::new();
-            if selected.is_some() || !outgoing.is_empty() {
-                exits = self.exit_findings(outgoing).await?;
-            }
-            let has_route_back = exits.iter().any(|exit| exit.code == FindingCode::OriginFills);
+            let (exits, mut findings) = if selected.is_some() || !outgoing.is_empty() {
+                self.check_exits(outgoing).await?
+            } else {
+                Default::default()
+            };
+            let has_route_back = findings.iter().any(|finding| finding.code == FindingCode::OriginFills);
             if let Some(selected) = selected
                 && let Some(risk) = self.full_queue_risk(has_route_back)
             {
                 let skips_messages = selected.left.values().any(|count| *count > 0)
                     || Some(selected.matching) < self.facts.ready
                     || self.settings.is_adaptive;
-                exits.extend(risk.to_finding(skips_messages, &self.settings.accepted_losses));
+                findings.extend(risk.to_finding(skips_messages, &self.settings.accepted_losses));
             }
             if let Some(problem) = self.routing_key_problem.as_ref().filter(|_| !outgoing.is_empty())
                 && needs_routing_keys(self.settings, self.reader).await?
             {
                 let message = format!("a message that fails again would be dropped, because {problem}");
-                exits.push(Finding::error(FindingCode::FailuresDropped, message));
+                findings.push(Finding::error(FindingCode::FailuresDropped, message));
             }
             Ok(PlanFindings {
-                hashed: self.object_findings(exits),
+                hashed: self.object_findings(findings),
+                exits: Some(exits),
                 originals_problem: self.planned_originals_problem().await?,
                 routing_key_problem: self.routing_key_problem.clone(),
             })

@@ -61,7 +61,7 @@ impl AmqpTransfer {
             check.watch.current().exits.iter().any(|exit| exit.check == FindingCode::OriginFills)
         });
         let facts = TransferFacts {
-            subject_finding: None,
+            subject: None,
             appends_requeued: check
                 .objects
                 .from_queue

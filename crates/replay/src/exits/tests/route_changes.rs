@@ -115,10 +115,8 @@ fn plan(replay: &Replay) -> Option<PlannedRoutes> {
     let exits = exits_of(replay);
     let findings = exit_findings(&exits, &exits.to_permit());
     let is_origin = matches!(replay.query.target, ReplayTarget::Origin { .. });
-    exits.dropping().is_none().then(|| PlannedRoutes {
-        targets: if is_origin { Vec::new() } else { vec!["work".to_owned()] },
-        findings: findings.into_iter().map(|finding| (finding.code.to_string(), finding.message)).collect(),
-    })
+    let targets = if is_origin { Vec::new() } else { vec!["work".to_owned()] };
+    exits.dropping().is_none().then(|| PlannedRoutes::new(targets, &exits.exits, &findings))
 }
 
 #[rstest]

@@ -4,7 +4,7 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
-use super::ConsumerTarget;
+use super::{ConsumerTarget, DeliveredSubject};
 use crate::exits::{ExitKind, ExitQuery, TargetExits, TargetPermit};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::exit_findings::exit_findings;
@@ -74,9 +74,13 @@ impl ConsumerTarget {
     }
 
     fn describe_subject(&self) -> Finding {
-        let message = match self.stored_replay_subject() {
-            Some(subject) => format!("the consumer sees the subject {subject:?} instead of the original one"),
-            None => "the messages keep their subjects, so core NATS subscribers get them again".to_owned(),
+        let message = match self.delivered_subject() {
+            DeliveredSubject::Replaced(subject) => {
+                format!("the consumer sees the subject {subject:?} instead of the original one")
+            }
+            DeliveredSubject::Original => {
+                "the messages keep their subjects, so core NATS subscribers get them again".to_owned()
+            }
         };
         Finding::info(FindingCode::TargetSubject, message)
     }

@@ -70,7 +70,18 @@ pub enum StreamContextError {
     Offline { consumer: String },
 }
 
+/// The subject with which a consumer gets replayed messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DeliveredSubject {
+    Original,
+    Replaced(String),
+}
+
 impl ConsumerTarget {
+    pub fn delivered_subject(&self) -> DeliveredSubject {
+        self.stored_replay_subject().map_or(DeliveredSubject::Original, DeliveredSubject::Replaced)
+    }
+
     /// The subject to which a message is replayed.
     fn subject_for<'a>(&'a self, original: &'a str) -> &'a str {
         self.context.replay_subject.as_deref().unwrap_or(original)

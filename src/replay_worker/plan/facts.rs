@@ -1,0 +1,33 @@
+//! The facts that a plan stores for its worker.
+
+use redrive_replay::exits::TargetExit;
+use redrive_replay::exits::planned::PlannedRoutes;
+use redrive_replay::plan::PlannedReplay;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_topology::finding::Severity;
+use redrive_topology::finding_code::FindingCode;
+
+use crate::brokers::interface::PlanFacts;
+use crate::resources::{StoredFacts, StoredOriginals, StoredRoutes};
+
+/// `planned` must have all its findings, including those for which a status has no room.
+pub(super) fn collect_facts(
+    run: &RunSettings,
+    planned: &PlannedReplay,
+    checked: &PlanFacts,
+    exits: Option<&[TargetExit]>,
+) -> StoredFacts {
+    let PlannedReplay { routes, findings, summary, .. } = planned;
+    let has_note =
+        |code| findings.iter().any(|finding| finding.code == code && finding.severity == Severity::Info);
+    // A plan without messages has checked no exits.
+    let exits = exits.filter(|_| summary.as_ref().is_some_and(|counts| counts.matching > 0));
+    StoredFacts {
+        routes: exits
+            .and_then(|exits| StoredRoutes::new(PlannedRoutes::new(routes.clone(), exits, findings))),
+        originals: StoredOriginals::of(run).filter(|_| has_note(FindingCode::OriginalsKept)),
+        subject: checked.subject.as_ref().map(Into::into),
+        groups_digest: None,
+        allows_compaction: has_note(FindingCode::TargetCompacted),
+    }
+}

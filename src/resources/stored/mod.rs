@@ -1,0 +1,3 @@
+//! Readers of the forms in which earlier versions have stored a status.
+
+mod plan_facts;

@@ -658,18 +658,13 @@ documented_names! {
         UnlimitedDeliveries,
     }
 
-    "Codes that new plans don't show" {
+    "Codes that plans don't show" {
         /// A message that is rejected again reaches a queue that the replay watches. This is the normal case, so no
         /// plan reports it.
         FailuresKept,
-        /// Replayed Kafka records can overwrite newer data with the same key. Only plans of earlier versions show this
-        /// warning, and new plans count the affected records in `Outdated`. The code remains in the plan's hash, so
-        /// that approvals stay valid across an upgrade.
+        /// Replayed Kafka records can overwrite newer data with the same key. Plans count the affected records in
+        /// `Outdated` instead, and only their hash contains this code.
         KeyOrder,
-        /// The target queue's length limit is too low for all selected messages, so keep the replay's rate below that
-        /// of the consumers. Only earlier versions and the Rust library's `preflight::findings` report this code. New
-        /// plans report `TargetLimit` or `TargetDropsHead`.
-        TargetFills,
     }
 
     "Notes for consumers" {

@@ -6,7 +6,6 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::discarded_groups::DiscardedGroups;
-use super::failure_route::FailureRoute;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use super::remarks::{self, RemarkCounts};
@@ -67,8 +66,6 @@ pub struct SelectionCounts {
     pub selects_causes: bool,
     /// The largest frame of headers, in bytes.
     pub largest_headers: usize,
-    /// The finding about the route of messages that fail again, if any.
-    pub failure_route: Option<Finding>,
     /// Statistics of the selected messages.
     pub histogram: MessageHistogram,
     /// The largest variants of each cause in the histogram that has several.
@@ -102,7 +99,6 @@ pub struct SelectionCounter {
     /// The size of the largest exact plan.
     capacity: usize,
     statistics: MessageStatistics,
-    failure_route: Option<FailureRoute>,
     outgoing: OutgoingMessages,
 }
 
@@ -126,15 +122,8 @@ impl SelectionCounter {
             staying: Default::default(),
             capacity: MAX_EXACT_PLAN,
             statistics,
-            failure_route: None,
             outgoing: Default::default(),
         }
-    }
-
-    /// Also checks where each message would be routed if it fails again.
-    #[must_use]
-    pub fn checking(self, failure_route: Option<FailureRoute>) -> Self {
-        Self { failure_route, ..self }
     }
 
     pub fn with_capacity(self, capacity: usize) -> Self {
@@ -221,7 +210,6 @@ impl SelectionCounter {
             MessageDecision::Publish { over_limit, message } => {
                 counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
-                self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
                 self.outgoing.has_over_limit |= over_limit;
                 if !over_limit {
                     self.outgoing.add(&message);
@@ -369,14 +357,12 @@ impl SelectionCounter {
     #[must_use]
     pub fn counts(&self) -> SelectionCounts {
         let unjudged = self.classifier.unjudged().clone();
-        let failure_route = self.failure_route.as_ref().and_then(FailureRoute::finding);
         let histogram = self.statistics.histogram();
         SelectionCounts {
             unjudged,
             colliding: self.count_collisions(),
             selects_causes: !self.classifier.selection().criteria().causes.is_empty(),
             missing_fingerprints: self.classifier.selection().missing_fingerprints(),
-            failure_route,
             variants: histogram
                 .causes
                 .iter()

@@ -28,7 +28,6 @@ pub(super) fn check(
         warn(found, FindingCode::Unmovable, unmovable, read.broker.sentences().unmovable, words);
     }
     check_selected(asked, counts, names, found, words);
-    found.extend(counts.failure_route.clone());
     check_compatibility(counts, names, found, words);
     check_edit(counts, found, words);
     check_unselected(read, counts, names, found);

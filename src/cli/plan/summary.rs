@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Binding, Destination};
 use redrive_topology::plan::Step;
+use redrive_topology::validate::Pipeline;
 
 use super::report::{PlanReport, PlannedPipeline};
 use super::text::{capacity, paragraph};
@@ -15,7 +16,7 @@ use crate::cli::replay::text::clean;
 /// The maximum number of steps, or of names in one group of steps, that are listed.
 const MAX_LISTED: usize = 6;
 
-/// Topics of the notes that are shown in addition to warnings.
+/// The notes that are shown in addition to warnings.
 const MAIN_NOTES: [FindingCode; 4] = [
     FindingCode::FailureReport,
     FindingCode::Retention,
@@ -64,9 +65,9 @@ fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
     write("", &format!("{namespace}/{name}: {result} in vhost {vhost:?}"));
     plan.blocked.iter().for_each(|blocked| write("  ! ", &blocked.to_string()));
     plan.pending.iter().for_each(|pending| write("  ? ", &pending.why));
-    for change in describe_steps(planned) {
-        if let Some((sign, text)) = change.split_once(' ').filter(|(sign, _)| is_only || *sign == "-") {
-            write(&format!("  {sign} "), text);
+    for (sign, text) in describe_steps(planned) {
+        if is_only || sign == '-' {
+            write(&format!("  {sign} "), &text);
         }
     }
     if !plan.draining.is_empty() {
@@ -83,42 +84,47 @@ fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
     planned.capacity.iter().for_each(|estimate| capacity(out, estimate));
 }
 
-/// Each step of a short change list, or else groups of steps. Each string starts with a sign and a space.
-fn describe_steps(planned: &PlannedPipeline) -> Vec<String> {
-    let steps = planned.plan.steps.iter().map(|planned| &planned.step);
+/// The sign and the text of each step of a short change list, or else of groups of steps.
+fn describe_steps(planned: &PlannedPipeline) -> Vec<(char, String)> {
+    let steps = planned.plan.steps.iter().map(|one| (&one.step, classify_step(&one.step, &planned.pipeline)));
     if steps.len() <= MAX_LISTED {
-        return steps.map(ToString::to_string).collect();
+        let without_sign = |step: &Step, sign| step.to_string().trim_start_matches([sign, ' ']).to_owned();
+        return steps.map(|(step, (sign, ..))| (sign, without_sign(step, sign))).collect();
     }
-    let source = Destination::Queue(planned.pipeline.spec.source.queue.clone());
-    let binding_group = |sign, binding: &Binding| match binding.destination == source
-        && !planned.pipeline.names().is_return(&binding.source)
-    {
-        true => (sign, "work queue binding", Some(binding.to_string())),
-        false => (sign, "other binding", None),
-    };
     let mut groups = BTreeMap::<_, (usize, Vec<String>)>::new();
-    for step in steps {
-        let (sign, noun, name) = match step {
-            Step::CreateQueue { queue, .. } => ('+', "queue", Some(queue.name.clone())),
-            Step::DeleteQueue(name) => ('-', "queue", Some(name.clone())),
-            Step::CreateExchange { .. } => ('+', "exchange", None),
-            Step::DeleteExchange(name) => ('-', "exchange", Some(name.clone())),
-            Step::Bind(binding) => binding_group('+', binding),
-            Step::Unbind(binding) => binding_group('-', binding),
-            Step::Mark(_) => ('+', "ownership marker", None),
-            Step::Unmark(_) => ('-', "ownership marker", None),
-            Step::SetPolicy(_) => ('~', "policy", None),
-            Step::ClearPolicy(_) => ('-', "policy", None),
-        };
+    for (_, (sign, noun, name)) in steps {
         let (count, names) = groups.entry((sign, name.is_none(), noun)).or_default();
         *count += 1;
         names.extend(name);
     }
     let lines = groups.into_iter().map(|((sign, is_unnamed, noun), (count, names))| match is_unnamed {
-        true => format!("{sign} {}", format_count(count, noun)),
-        false => format!("{sign} {}: {}", format_count(count, noun), list_names(&names)),
+        true => (sign, format_count(count, noun)),
+        false => (sign, format!("{}: {}", format_count(count, noun), list_names(&names))),
     });
     lines.collect()
+}
+
+/// The sign of a step, the noun of its group, and the name by which that group lists it.
+fn classify_step(step: &Step, pipeline: &Pipeline) -> (char, &'static str, Option<String>) {
+    let source = Destination::Queue(pipeline.spec.source.queue.clone());
+    let binding_group = |sign, binding: &Binding| match binding.destination == source
+        && !pipeline.names().is_return(&binding.source)
+    {
+        true => (sign, "work queue binding", Some(binding.to_string())),
+        false => (sign, "other binding", None),
+    };
+    match step {
+        Step::CreateQueue { queue, .. } => ('+', "queue", Some(queue.name.clone())),
+        Step::DeleteQueue(name) => ('-', "queue", Some(name.clone())),
+        Step::CreateExchange { .. } => ('+', "exchange", None),
+        Step::DeleteExchange(name) => ('-', "exchange", Some(name.clone())),
+        Step::Bind(binding) => binding_group('+', binding),
+        Step::Unbind(binding) => binding_group('-', binding),
+        Step::Mark(_) => ('+', "ownership marker", None),
+        Step::Unmark(_) => ('-', "ownership marker", None),
+        Step::SetPolicy(_) => ('~', "policy", None),
+        Step::ClearPolicy(_) => ('-', "policy", None),
+    }
 }
 
 fn list_names(names: &[String]) -> String {

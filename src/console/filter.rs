@@ -422,6 +422,7 @@ mod tests {
                 cause: cause.into(),
                 variant: format!("{cause}-{}", letter.repeat(6)).into(),
                 has_whole_body: false,
+                is_body_unread: false,
                 id: id.map(Into::into),
                 key: None,
                 error: error.into(),

@@ -85,6 +85,8 @@ pub(super) struct MessageRow {
     pub(super) has_unknown_queue: bool,
     /// Whether the index has its complete, decoded body. Only such a body has traits.
     pub(super) has_whole_body: bool,
+    /// Whether the index has its body only as bytes, which match no search.
+    pub(super) is_body_unread: bool,
     /// The application's headers, each as `NAME=VALUE`.
     pub(super) headers: Box<[Arc<str>]>,
     /// `None` unless it was replayed, set aside or restored.
@@ -324,6 +326,7 @@ impl MessageIndex {
             attempts: self.queue.failure_context().attempts(message),
             has_unknown_queue: self.queue.failure_context().has_unknown_queue(message),
             has_whole_body: false,
+            is_body_unread: false,
             headers,
             history: self.read_history(message),
         }
@@ -389,6 +392,7 @@ impl MessageIndex {
         // Users copy the error as the list shows it.
         text.add_field("error", &row.error);
         self.gaps += text.gaps;
+        row.is_body_unread = text.is_body_unread;
         row.has_whole_body =
             SearchGaps { hidden_headers: 0, binary_bodies: 0, ..text.gaps } == SearchGaps::default();
         self.has_exact_bodies &= row.has_unknown_queue || row.has_whole_body;

@@ -48,10 +48,7 @@ pub fn patterns(input: &[u8]) {
         &EVERYTHING,
         text.len(),
     );
-    // A string with NUL can be UTF-16.
-    if !text.contains('\0')
-        && let Some(Ok(search)) = text.split_whitespace().next().map(TextSearch::new)
-    {
+    if let Some(Ok(search)) = text.split_whitespace().next().map(TextSearch::new) {
         assert!(search.find(&searchable).is_some());
     }
 }
@@ -66,9 +63,11 @@ pub fn secrets(input: &[u8]) {
     assert_eq!(masked.lines().count(), text.lines().count());
 }
 
-/// Any bytes can be read as text, and that text is found again inside a JSON string.
+/// Exactly the bytes that are UTF-8 are read as text, and that text is found again inside a JSON string.
 pub fn body_texts(input: &[u8]) {
-    let text = &text::readings(input)[0];
+    let readings = text::readings(input);
+    assert_eq!(readings.is_empty(), str::from_utf8(input).is_err());
+    let Some(text) = readings.first() else { return };
     let json = serde_json::to_string(text).expect("JSON");
     assert!(text::readings(json.as_bytes()).iter().any(|reading| reading.contains(&**text)));
 }
@@ -84,11 +83,12 @@ pub fn subjects(input: &[u8]) {
     assert!(transform("*.>", "$1.>").is_none_or(|stored| stored == subject));
 }
 
-/// A decoded body stays within the limit, and MessagePack becomes valid JSON.
+/// A decoded body is UTF-8 within the limit, and MessagePack becomes valid JSON.
 pub fn encoded_body(input: &[u8]) {
     let message = Message { body: input.to_vec(), ..Message::default() };
     let Ok(decoded) = DecodedBody::of(&message) else { return };
     assert!(decoded.bytes.len() <= MAX_DECODED_BYTES.max(input.len()));
+    assert!(str::from_utf8(&decoded.bytes).is_ok());
     if decoded.format == BodyFormat::MessagePack {
         serde_json::from_slice::<serde::de::IgnoredAny>(&decoded.bytes).expect("JSON");
     }

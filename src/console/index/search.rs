@@ -29,7 +29,10 @@ impl MessageIndex {
                 row.has_whole_body && bodies.get(position).is_some_and(|body| wanted.matches(body))
             });
             let has_text = |text: &TextSearch| match bodies.get(position).zip(fields.get(position)) {
-                Some((body, fields)) => text.is_match(body, str::from_utf8(fields).unwrap_or_default()),
+                Some((body, fields)) => {
+                    let body = if row.is_body_unread { &[] } else { body };
+                    text.is_match(body, str::from_utf8(fields).unwrap_or_default())
+                }
                 None => text.is_match(&[], &row.searchable_text().fields),
             };
             matches.push(match wanted_key {
@@ -52,6 +55,7 @@ impl MessageIndex {
         positions.map(move |position| match bodies.get(position).zip(fields.get(position)) {
             Some((body, fields)) => SearchableText {
                 body: body.to_vec(),
+                is_body_unread: self.rows[position].is_body_unread,
                 fields: String::from_utf8_lossy(fields).into_owned(),
                 ..SearchableText::default()
             },

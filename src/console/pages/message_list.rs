@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
-use redrive_replay::inspection::search::{SearchableText, TextSearch, body_start, to_text};
+use redrive_replay::inspection::search::{SearchableText, TextSearch, body_start};
 use redrive_replay::message::truncate;
 use redrive_replay::words::capitalized;
 
@@ -147,9 +147,10 @@ fn excerpt(row: &MessageRow, text: &SearchableText, wanted: Option<&TextSearch>)
             div class="match" { span.tag { (found.field) } " " code { (found.before) mark { (found.matched) } (found.after) } }
         };
     }
-    let body = to_text(body_start(&text.body, MAX_TEXT));
-    let is_text =
-        !body.is_empty() && body.chars().all(|letter| !letter.is_control() || letter.is_whitespace());
+    let body = String::from_utf8_lossy(body_start(&text.body, MAX_TEXT));
+    let is_text = !text.is_body_unread
+        && !body.is_empty()
+        && body.chars().all(|letter| !letter.is_control() || letter.is_whitespace());
     let values: Vec<&str> =
         text.field("correlationId").into_iter().chain(row.headers.iter().map(|header| &**header)).collect();
     html! { code.preview { @if is_text { (body) } @else { (truncate(&values.join(" "), MAX_TEXT)) } } }

@@ -7,7 +7,7 @@ use axum::body::Bytes;
 use kube::ResourceExt;
 use parking_lot::Mutex;
 use redrive_replay::dead_letter::pipeline_queues::DeadLetterQueueUse;
-use redrive_replay::inspection::search::{SearchableText, to_text};
+use redrive_replay::inspection::search::SearchableText;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, truncate};
 use tokio::task::{JoinError, spawn_blocking};
@@ -218,6 +218,6 @@ fn to_sample(message: &Message, queue: &ReadableQueue) -> RestoreSample {
     let name = queue.key_label(message).or_else(|| message.properties.message_id.clone());
     RestoreSample {
         name: name.unwrap_or_else(|| Fingerprint::of(message).to_string()),
-        body_start: to_text(&text.body).to_string(),
+        body_start: String::from_utf8_lossy(&text.body).into_owned(),
     }
 }

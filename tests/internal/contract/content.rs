@@ -71,7 +71,7 @@ fn encoded_bodies(fixture: &impl BrokerFixture) -> ([Vec<u8>; 3], [Vec<u8>; 2]) 
     }
     let message_pack = b"\x81\xa1a\x01".to_vec();
     let zstd = Compression::Zstd.compress(&message_pack).unwrap();
-    let utf_16 = r#"{"a":1}"#.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf_16 = "\u{feff}{\"a\":1}".encode_utf16().flat_map(u16::to_le_bytes).collect();
     let left = [zstd[..8].to_vec(), b"\x81\xa1a\x02".to_vec()];
     let selected = [message_pack, zstd, utf_16];
     (selected, left)

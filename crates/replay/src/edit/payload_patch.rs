@@ -95,7 +95,9 @@ fn read_layer<'a>(payload: &'a Payload<'_>, layer: usize) -> Result<&'a [u8], Ed
     match payload.layer(layer) {
         Ok(body) if body.bytes.len() > MAX_DECODED_BYTES => Err(EditFailure::TooLarge),
         Ok(body) if body.format.converted_from().is_none() => Ok(&body.bytes),
-        Ok(_) | Err(BodyError::Schema(_) | BodyError::Envelope(_)) => Err(EditFailure::NotJson),
+        Ok(_) | Err(BodyError::Schema(_) | BodyError::Envelope(_) | BodyError::Malformed(_)) => {
+            Err(EditFailure::NotJson)
+        }
         Err(_) => Err(EditFailure::Undecodable),
     }
 }

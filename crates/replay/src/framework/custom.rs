@@ -118,7 +118,7 @@ impl FrameworkTable {
             return None;
         }
         let in_body = || {
-            let body = is_body_pointer(name).then(|| DecodedBody::of(message).ok())??.bytes;
+            let body = is_body_pointer(name).then(|| DecodedBody::for_cause(message).ok())??.bytes;
             let value: Option<_> = serde_json::from_slice(&body[BodyField::range(&body, name)?]).ok()?;
             Some(Cow::Owned(json::to_header(&value?)))
         };

@@ -6,6 +6,7 @@ mod tests;
 use std::fmt;
 use std::str::FromStr;
 
+use super::header_text::to_text;
 use crate::capabilities::Capabilities;
 use crate::dead_letter::broker_rules::record_key;
 use crate::dead_letter::envelope;
@@ -13,7 +14,7 @@ use crate::dead_letter::failure::FailureContext;
 use crate::edit::is_managed_header;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
-use crate::inspection::search::{SearchGaps, is_uuid, to_text};
+use crate::inspection::search::{SearchGaps, is_uuid};
 use crate::message::body::MAX_DECODED_BYTES;
 use crate::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
 use crate::message::broker::BrokerKind;
@@ -163,8 +164,8 @@ fn read_field(payload: &Payload<'_>, pointer: &str) -> Option<String> {
     let names = Vec::from_iter(pointer_names(pointer));
     let path = payload.locate_key(&names);
     let body = payload.layer(path.layer).ok().filter(|body| body.bytes.len() <= MAX_DECODED_BYTES)?;
-    let text = to_text(&body.bytes);
-    let field = BodyField::at(text.as_bytes(), &to_pointer(path.names));
+
+    let field = BodyField::at(&body.bytes, &to_pointer(path.names));
     match field.as_number() {
         // Some encoders write every number as a float.
         Some(number) => Some(number.strip_suffix(".0").unwrap_or(number).to_owned()),

@@ -5,6 +5,7 @@ pub mod coverage;
 pub mod depth_trend;
 pub mod export;
 pub mod fill_level;
+mod header_text;
 pub mod key;
 pub mod search;
 pub mod story;

@@ -8,6 +8,7 @@ use std::ops::{AddAssign, Range};
 
 use regex::{Regex, RegexBuilder};
 
+use super::header_text::to_text;
 use crate::dead_letter::broker_rules::record_key;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::origin;
@@ -15,9 +16,9 @@ use crate::dead_letter::rewrite::header::KEPT_FOR;
 use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
-pub use crate::message::body::text::to_text;
+
 use crate::message::body::text::{readings, unescape_json};
-use crate::message::body::{BodyError, BodyFormat, Compression};
+use crate::message::body::{self, BodyError, BodyFormat, Compression};
 use crate::message::{HeaderValue, Message, truncate};
 use crate::payload::Payload;
 use crate::view::BrokerView;
@@ -54,6 +55,8 @@ pub struct SearchableText {
     pub fields: String,
     /// The payload, decoded if possible. Empty if it is hidden.
     pub body: Vec<u8>,
+    /// Whether `body` has the bytes of a body that was not read. They can be shown, but match no search.
+    pub is_body_unread: bool,
     pub is_wrapped: bool,
     pub compression: Option<Compression>,
     /// `None` if the body is hidden or not decoded.
@@ -108,7 +111,8 @@ impl TextSearch {
     }
 
     pub fn find(&self, text: &SearchableText) -> Option<SearchMatch> {
-        self.locate(&text.body, &text.fields, SearchMatch::new)
+        let body = if text.is_body_unread { &[][..] } else { &text.body };
+        self.locate(body, &text.fields, SearchMatch::new)
     }
 
     /// As [`Self::find`], for the stored parts of a [`SearchableText`] and without an excerpt.
@@ -232,7 +236,10 @@ impl SearchableText {
             text.is_wrapped = payload.wrapped_body().is_some();
             if text.is_wrapped {
                 let envelopes = payload.envelope_text();
-                text.add_field("envelope", &unescape_json(&to_text(body_start(&envelopes, max_body_bytes))));
+                text.add_field(
+                    "envelope",
+                    &unescape_json(&String::from_utf8_lossy(body_start(&envelopes, max_body_bytes))),
+                );
             }
         }
         text
@@ -245,17 +252,27 @@ impl SearchableText {
                 self.gaps.schema_failures = 1;
                 return;
             }
-            Err(_) => {
-                self.body = body_start(&message.body, max_bytes).to_vec();
-                self.gaps.undecodable_bodies = 1;
-                return;
+            Err(BodyError::Malformed(_) | BodyError::UnknownCharset) => {
+                let bytes = body::decoded(message).unwrap_or(Cow::Borrowed(&message.body));
+                return self.add_undecodable_body(body_start(&bytes, max_bytes), true);
+            }
+            Err(error) => {
+                // An envelope without a payload is itself text.
+                let is_unread = !matches!(error, BodyError::Envelope(_));
+                return self.add_undecodable_body(body_start(&message.body, max_bytes), is_unread);
             }
         };
         self.body = body_start(&decoded.bytes, max_bytes).to_vec();
         self.compression = decoded.compression;
         self.format = Some(decoded.format);
         self.gaps.cut_bodies = (decoded.bytes.len() > max_bytes).into();
-        self.gaps.binary_bodies = (decoded.format == BodyFormat::Binary).into();
+        self.gaps.binary_bodies = decoded.is_binary.into();
+    }
+
+    fn add_undecodable_body(&mut self, shown: &[u8], is_unread: bool) {
+        self.body = shown.to_vec();
+        self.is_body_unread = is_unread;
+        self.gaps.undecodable_bodies = 1;
     }
 
     pub fn field(&self, wanted: &str) -> Option<&str> {
@@ -320,7 +337,11 @@ impl SearchGaps {
             (self.hidden_headers, "the hidden headers", "list them in replayPolicy.visibleHeaders"),
             (self.unclaimed_bodies, "the body", &format!("{} unknown", words.work_queue)),
             (self.cut_bodies, "the end of the large body", "use redrive export --search"),
-            (self.undecodable_bodies, "the encoded body", "damaged, over 1 MiB, or an unknown compression"),
+            (
+                self.undecodable_bodies,
+                "the encoded body",
+                "binary, damaged, over 1 MiB, or an unknown character set or compression",
+            ),
             (self.schema_failures, "the body", "not decoded with its schema; redrive inspect reports why"),
             (self.binary_bodies, "the binary body", "unknown format; only plain strings in it can match"),
             (self.missing_keys, "the key", "missing or unreadable; search for the value alone"),

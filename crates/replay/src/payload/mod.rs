@@ -110,19 +110,19 @@ impl<'a> Payload<'a> {
     pub(crate) fn readable_layer(&self, layer: usize) -> Result<&[u8], BodyError> {
         let body = self.layer(layer)?;
         match self.envelope_names().next() {
-            Some(name) if body.format == BodyFormat::Binary => Err(BodyError::Envelope(name)),
+            Some(name) if body.is_binary => Err(BodyError::Envelope(name)),
             _ => Ok(&body.bytes),
         }
     }
 
     /// Why a text that the payload does not show may still be in it.
     pub(crate) fn why_text_is_opaque(&self) -> Option<BodyError> {
-        let DecodedBody { bytes, format, .. } = self.content().ok()?;
+        let DecodedBody { bytes, is_binary, .. } = self.content().ok()?;
         let unquoted = bytes.strip_prefix(b"\"").and_then(|rest| rest.strip_suffix(b"\"")).unwrap_or(bytes);
-        match format {
-            BodyFormat::Binary => Some(BodyError::Opaque("in an unknown binary format")),
-            _ => base64_text::decode_undeclared(unquoted).map(|_| BodyError::Opaque("Base64 text")),
+        if *is_binary {
+            return Some(BodyError::Opaque("in an unknown binary format"));
         }
+        base64_text::decode_undeclared(unquoted).map(|_| BodyError::Opaque("Base64 text"))
     }
 
     /// Why a field that the payload does not show may still be in it.
@@ -236,7 +236,9 @@ pub(crate) fn remove_custom_wrappers(message: &mut Message, frameworks: &Framewo
     let payload = Payload::open(message, frameworks);
     let wrappers =
         payload.envelopes.iter().take_while(|envelope| envelope.place.row.name == table::CUSTOM.name);
-    let Some(OpenedEnvelope { body, place }) = wrappers.last() else { return true };
+    let Some(OpenedEnvelope { body, place }) = wrappers.last() else {
+        return !is_unread_wrapper(message, &payload, frameworks);
+    };
     let Some(event) = place.read(&body.bytes) else { return false };
     let may_be_binary = field.is_base64.is_none()
         && place.encoding == ContentEncoding::String
@@ -252,4 +254,12 @@ pub(crate) fn remove_custom_wrappers(message: &mut Message, frameworks: &Framewo
     }
     message.body = event.body;
     !may_be_binary
+}
+
+/// Whether the error was read from a wrapper whose payload can't be read. A replay would publish the whole wrapper.
+fn is_unread_wrapper(message: &Message, payload: &Payload<'_>, frameworks: &FrameworkTable) -> bool {
+    let is_plain_text = payload.layer(0).is_ok_and(|body| body.format == BodyFormat::Text && !body.is_binary);
+    !is_plain_text
+        && DecodedBody::for_cause(message)
+            .is_ok_and(|body| ContentPlace::in_custom_wrapper(&body.bytes, frameworks, 0).is_some())
 }

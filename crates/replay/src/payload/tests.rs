@@ -3,6 +3,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::cause::Cause;
 use crate::dead_letter::compatibility::ConsumerPreparation;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
@@ -170,7 +171,7 @@ proptest! {
 }
 
 #[rstest]
-#[case::latin_1(b"{\"city\": \"K\xf6ln\"}", "body.contains('Köln')", Some(true))]
+#[case::undeclared_latin_1(b"{\"city\": \"K\xf6ln\"}", "body.contains('Köln')", None)]
 #[case::written_escape(br#""K\u00f6ln""#, r"body.contains('Köln') && body.contains('\\u00f6')", Some(true))]
 #[case::size_of_two_readings(
     br#""K\u00f6ln""#,
@@ -284,6 +285,25 @@ fn users_row_reads_and_removes_a_wrapper(#[case] content: &str, #[case] is_exact
     assert_eq!(prepared(wrapper, frameworks), is_exact.then(|| event.into()));
     let ordinary = r#"{"error":{"text":null},"event":{}}"#;
     assert_eq!(prepared(message(ordinary), frameworks), Some(ordinary.into()));
+}
+
+#[rstest]
+#[case::undeclared_utf_16(|json: &str| json.encode_utf16().flat_map(u16::to_le_bytes).collect(), None)]
+#[case::utf_8_declared_as_utf_16(|json: &str| json.into(), Some("utf-16"))]
+#[case::unknown_charset(|json: &str| json.into(), Some("cp037"))]
+fn wrapper_that_is_not_read_keeps_its_cause_and_stays(
+    #[case] encode: fn(&str) -> Vec<u8>,
+    #[case] declared: Option<&str>,
+) {
+    let row = [(FrameworkColumn::ErrorMessage, "/error".to_owned())];
+    let frameworks = &FrameworkTable::with_row(row.into()).with_payload(Some("/event"));
+    let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
+    let json = r#"{"error":"no stock in Köln","event":{}}"#;
+    let plain = Message { body: json.into(), ..Message::default() };
+    let mut wrapper = Message { body: encode(json), ..Message::default() };
+    wrapper.properties.content_encoding = declared.map(str::to_owned);
+    assert_eq!(Cause::read(&wrapper, context).id(), Cause::read(&plain, context).id());
+    assert_eq!(prepared(wrapper, frameworks), None);
 }
 
 #[rstest]

@@ -22,7 +22,7 @@ fn read(location: &str, message: &Message, rules: &ExportRules) -> Result<String
 #[case(br#"{"id": "4711.0"}"#, Some("4711.0"))]
 #[case(br#"{"id": 123456789012345678901234567891}"#, Some("123456789012345678901234567891"))]
 #[case::message_pack(b"\x81\xa2id\xcf\xff\xff\xff\xff\xff\xff\xff\xfe", Some("18446744073709551614"))]
-#[case::undeclared_latin_1(b"{\"id\": \"K\xf6ln\"}", Some("Köln"))]
+#[case::undeclared_latin_1(b"{\"id\": \"K\xf6ln\"}", None)]
 #[case(br#"{"customer": {"id": 4711}}"#, None)]
 #[case(br#"{"id": [4711]}"#, None)]
 #[case(br#"{"id": null}"#, None)]

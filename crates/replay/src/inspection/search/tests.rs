@@ -39,7 +39,7 @@ fn excerpt(body: &[u8], text: &str) -> Option<String> {
 #[case::as_written(br"C:\new", r"c:\new", Some(r"body: [C:\new]"))]
 #[case::escaped_backslash(br"\\u00fc", "ü", None)]
 #[case::broken_escapes(br"\ud83d \u00fc \u12", "ü", Some(r"body: \ud83d [ü] \u12"))]
-#[case::latin_1(b"K\xf6ln", "köln", Some("body: [Köln]"))]
+#[case::undeclared_latin_1(b"K\xf6ln", "köln", None)]
 #[case(b"", "42", Some("correlationId: order-[42]"))]
 #[case(b"", "tenant=ac", Some("header tenant: [tenant=ac]me"))]
 #[case(b"", "815", Some("header parts: parts=[815] nested"))]

@@ -1,69 +1,66 @@
-//! Converts text in UTF-16 or in a declared character set.
+//! Reads the bytes of a body as text.
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use std::borrow::Cow;
 
+use encoding_rs::{Encoding, UTF_8};
+
+use super::compression::names_compression;
 use super::{BodyError, MAX_DECODED_BYTES};
 use crate::message::Properties;
 
-pub(super) struct ConvertedText {
-    pub(super) utf8: String,
-    pub(super) charset: &'static Encoding,
-}
+/// The values of `content_encoding` that are neither a character set nor a compression.
+const TRANSFER_ENCODINGS: [&str; 5] = ["7bit", "8bit", "base64", "binary", "identity"];
+
+/// Chooses the character set of a body.
+pub(super) type CharsetRule = fn(&[u8], &Properties) -> Result<&'static Encoding, BodyError>;
 
 pub fn is_printable(bytes: &[u8]) -> bool {
     !bytes.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace())
 }
 
-/// `None` if the bytes are best read as they are. That is never so for a body that is marked as UTF-16, in which a
-/// search would find nothing.
-pub(super) fn to_utf8(bytes: &[u8], properties: &Properties) -> Result<Option<ConvertedText>, BodyError> {
-    let marked = Encoding::for_bom(bytes).map(|(charset, _)| charset).or_else(|| declared(bytes, properties));
-    let Some(charset) = guess_utf_16(bytes).or(marked).filter(|charset| *charset != UTF_8) else {
-        return Ok(None);
-    };
-    match convert(bytes, charset) {
-        Ok(utf8) => Ok(Some(ConvertedText { utf8, charset })),
-        Err(error) if marked.is_some_and(|marked| !marked.is_ascii_compatible()) => Err(error),
-        Err(error) if !charset.is_ascii_compatible() && begins_with_utf_16(bytes) => Err(error),
-        Err(_) => Ok(None),
+/// The character set of the byte order mark, or else the declared one, or else UTF-8.
+pub(super) fn marked_or_declared(
+    bytes: &[u8],
+    properties: &Properties,
+) -> Result<&'static Encoding, BodyError> {
+    match (Encoding::for_bom(bytes), declared_name(properties)) {
+        (Some((marked, _)), _) => Ok(marked),
+        (None, Some(name)) => {
+            Encoding::for_label_no_replacement(name.as_bytes()).ok_or(BodyError::UnknownCharset)
+        }
+        (None, None) => Ok(UTF_8),
     }
 }
 
-fn convert(bytes: &[u8], charset: &'static Encoding) -> Result<String, BodyError> {
-    // UTF-16 shrinks by at most half.
-    if bytes.len() > 2 * MAX_DECODED_BYTES {
+/// The parameter `charset` of the content type, or else the content encoding. Spring writes `gzip:UTF-8` there.
+fn declared_name(properties: &Properties) -> Option<&str> {
+    let parameters = properties.content_type.iter().flat_map(|text| text.split(';').skip(1));
+    let in_type = parameters
+        .filter_map(|parameter| parameter.split_once('='))
+        .filter(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))
+        .map(|(_, value)| value.trim().trim_matches('"'));
+    let in_encoding = properties
+        .content_encoding
+        .iter()
+        .flat_map(|text| text.split([':', ',']))
+        .map(str::trim)
+        .filter(|name| !TRANSFER_ENCODINGS.iter().any(|other| other.eq_ignore_ascii_case(name)))
+        .filter(|name| !names_compression(name));
+    in_type.chain(in_encoding).find(|name| !name.is_empty())
+}
+
+/// The text in UTF-8. It is borrowed if the bytes need no conversion.
+pub(super) fn decode<'a>(bytes: &'a [u8], charset: &'static Encoding) -> Result<Cow<'a, str>, BodyError> {
+    // A conversion shrinks text by at most half.
+    if bytes.len() > 2 * MAX_DECODED_BYTES
+        && charset != UTF_8
+        && !(charset.is_ascii_compatible() && bytes.is_ascii())
+    {
         return Err(BodyError::TooLarge(charset.name()));
     }
     match charset.decode_with_bom_removal(bytes) {
-        (text, _) if text.len() > MAX_DECODED_BYTES => Err(BodyError::TooLarge(charset.name())),
-        (text, false) if is_printable(text.as_bytes()) => Ok(text.into_owned()),
-        _ => Err(BodyError::Invalid(charset.name())),
+        (_, true) => Err(BodyError::Malformed(charset.name())),
+        (Cow::Owned(text), _) if text.len() > MAX_DECODED_BYTES => Err(BodyError::TooLarge(charset.name())),
+        (text, _) => Ok(text),
     }
-}
-
-/// .NET writes no byte order mark, but JSON and XML begin with two ASCII characters.
-fn guess_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
-    match bytes {
-        [1..0x80, 0, 1..0x80, 0, ..] => Some(UTF_16LE),
-        [0, 1..0x80, 0, 1..0x80, ..] => Some(UTF_16BE),
-        _ => None,
-    }
-}
-
-/// Two characters can be the small numbers of a binary format, but four printable ones hardly are.
-fn begins_with_utf_16(bytes: &[u8]) -> bool {
-    let is_character = |unit: &[u8]| matches!(unit, [0, byte] | [byte, 0] if is_printable(&[*byte]));
-    bytes.get(..8).is_some_and(|start| start.chunks(2).all(is_character))
-}
-
-/// The character set that the properties or the XML declaration name.
-fn declared(bytes: &[u8], properties: &Properties) -> Option<&'static Encoding> {
-    let xml = bytes.strip_prefix(b"<?xml").and_then(|rest| rest.split(|byte| *byte == b'?').next());
-    let texts = properties.content_type.iter().chain(&properties.content_encoding).map(String::as_bytes);
-    texts
-        .chain(xml)
-        .flat_map(|text| text.split(|byte| b" ,:;=\"'".contains(byte)))
-        .find_map(Encoding::for_label_no_replacement)
-        // .NET declares UTF-16 in XML that it sends as UTF-8.
-        .filter(|charset| xml.is_none() || charset.is_ascii_compatible())
 }

@@ -10,6 +10,17 @@ use crate::message::{HeaderValue, Message};
 const SUPPORTED: [&str; 5] = ["gzip", "deflate", "zlib", "zstd", "zstandard"];
 const UNSUPPORTED: [&str; 9] = ["br", "brotli", "bz2", "bzip2", "lz4", "lzma", "snappy", "xz", "zip"];
 
+/// The first word of a declaration that is the name of a compression.
+fn find_name(declared: &str) -> Option<&'static str> {
+    let known =
+        |word: &str| SUPPORTED.into_iter().chain(UNSUPPORTED).find(|name| name.eq_ignore_ascii_case(word));
+    declared.split(|letter: char| !letter.is_ascii_alphanumeric()).find_map(known)
+}
+
+pub(super) fn names_compression(declared: &str) -> bool {
+    find_name(declared).is_some()
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compression {
     Gzip,
@@ -26,12 +37,8 @@ impl Compression {
     pub(super) fn declared(message: &Message) -> Result<Option<Self>, BodyError> {
         // Spring writes `gzip:UTF-8`, and kombu the header `compression: application/x-gzip`. Many write a charset.
         let kombu = message.properties.header("compression").and_then(HeaderValue::as_text);
-        let declared = message.properties.content_encoding.as_deref().into_iter().chain(kombu);
-        let mut words = declared.flat_map(|text| text.split(|letter: char| !letter.is_ascii_alphanumeric()));
-        let known = |word: &str| {
-            SUPPORTED.into_iter().chain(UNSUPPORTED).find(|name| name.eq_ignore_ascii_case(word))
-        };
-        match words.find_map(known) {
+        let mut declared = message.properties.content_encoding.as_deref().into_iter().chain(kombu);
+        match declared.find_map(find_name) {
             None => Ok(None),
             Some(name) if UNSUPPORTED.contains(&name) => Err(BodyError::Unsupported(name)),
             Some("zstd" | "zstandard") => Ok(Some(Self::Zstd)),

@@ -26,7 +26,7 @@ pub(super) fn to_json(bytes: &[u8], properties: &Properties) -> Result<Option<Ve
     let begins_collection = matches!(bytes, [0x81..=0x9f | 0xdc..=0xdf, _, ..]);
     match begins_collection.then(|| convert(bytes)) {
         Some(Ok(json)) => Ok(Some(json)),
-        // After any other error, the body's strings can still be searched.
+        // After any other error, the body is in another format.
         Some(Err(error @ BodyError::Unsupported(_))) => Err(error),
         Some(Err(_)) | None => Ok(None),
     }

@@ -1,6 +1,7 @@
 //! Decodes bodies for searches, selectors, samples and the console. A replay publishes the original bytes.
 
 pub(crate) mod base64_text;
+mod cause_charset;
 mod charset;
 mod compression;
 mod message_pack;
@@ -13,6 +14,7 @@ use std::borrow::Cow;
 
 use encoding_rs::Encoding;
 
+use self::charset::CharsetRule;
 pub use self::charset::is_printable;
 pub use self::compression::Compression;
 use crate::message::Message;
@@ -29,6 +31,10 @@ pub enum BodyError {
     TooLarge(&'static str),
     #[error("the body is marked as {0}, and can't be decoded as {0}")]
     Invalid(&'static str),
+    #[error("the body is not valid {0}: it is binary or damaged, or must declare its character set")]
+    Malformed(&'static str),
+    #[error("the content type or the content encoding of the body names an unknown character set")]
+    UnknownCharset,
     #[error("the body is not decoded: {0}")]
     Schema(schema::SchemaFailure),
     #[error("the payload of this {0} is missing, damaged or in an unknown format")]
@@ -40,7 +46,7 @@ pub enum BodyError {
 /// What a body is without its compression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BodyFormat {
-    /// Text that is read as it is. It can have invalid UTF-8.
+    /// UTF-8, which is read as it is.
     Text,
     /// Text that is converted to UTF-8.
     Charset(&'static Encoding),
@@ -48,41 +54,61 @@ pub enum BodyFormat {
     MessagePack,
     /// The format of a schema from a registry. It is converted to JSON.
     Schema(&'static str),
-    /// An unknown format, which is read as it is.
-    Binary,
 }
 
 #[derive(Debug)]
 pub struct DecodedBody<'a> {
+    /// Valid UTF-8.
     pub bytes: Cow<'a, [u8]>,
     pub compression: Option<Compression>,
     pub format: BodyFormat,
+    /// The text has control characters, so its real format is unknown, and can hide what the text does not show.
+    pub is_binary: bool,
 }
 
 impl<'a> DecodedBody<'a> {
-    /// Publishers often declare no format or a wrong one, so the content counts for more than the properties.
     pub fn of(message: &'a Message) -> Result<Self, BodyError> {
+        Self::with_charset(message, charset::marked_or_declared)
+    }
+
+    /// The body as cause ids cover it, for the fields of a user's wrapper.
+    pub(crate) fn for_cause(message: &'a Message) -> Result<Self, BodyError> {
+        Self::with_charset(message, cause_charset::of_wrapper)
+    }
+
+    fn with_charset(message: &'a Message, choose_charset: CharsetRule) -> Result<Self, BodyError> {
         if let Some(decoded) = schema::decode(message).map_err(BodyError::Schema)? {
-            return Ok(Self {
-                bytes: decoded.json.into(),
-                compression: None,
-                format: BodyFormat::Schema(decoded.format),
-            });
+            let format = BodyFormat::Schema(decoded.format);
+            return Ok(Self { bytes: decoded.json.into(), compression: None, format, is_binary: false });
         }
         let compression = Compression::of(message)?;
         let bytes = decompress(&message.body, compression)?;
-        let decoded = |bytes, format| Ok(Self { bytes, compression, format });
-        let is_text = is_printable(&bytes);
-        if is_text && str::from_utf8(&bytes).is_ok() {
-            return decoded(bytes, BodyFormat::Text);
+        let text = choose_charset(&bytes, &message.properties)
+            .and_then(|charset| Ok((charset, charset::decode(&bytes, charset)?)));
+        let is_plain_text = matches!(text, Ok((_, Cow::Borrowed(_)))) && is_printable(&bytes);
+        if !is_plain_text && let Some(json) = message_pack::to_json(&bytes, &message.properties)? {
+            return Ok(Self {
+                bytes: json.into(),
+                compression,
+                format: BodyFormat::MessagePack,
+                is_binary: false,
+            });
         }
-        if let Some(json) = message_pack::to_json(&bytes, &message.properties)? {
-            return decoded(json.into(), BodyFormat::MessagePack);
-        }
-        if let Some(text) = charset::to_utf8(&bytes, &message.properties)? {
-            return decoded(text.utf8.into_bytes().into(), BodyFormat::Charset(text.charset));
-        }
-        decoded(bytes, if is_text { BodyFormat::Text } else { BodyFormat::Binary })
+        Ok(match text? {
+            // The bytes keep a byte order mark, so that a patch does too.
+            (_, Cow::Borrowed(_)) => {
+                Self { bytes, compression, format: BodyFormat::Text, is_binary: !is_plain_text }
+            }
+            (charset, Cow::Owned(text)) => {
+                let is_binary = !is_printable(text.as_bytes());
+                Self {
+                    bytes: text.into_bytes().into(),
+                    compression,
+                    format: BodyFormat::Charset(charset),
+                    is_binary,
+                }
+            }
+        })
     }
 }
 
@@ -92,6 +118,7 @@ impl DecodedBody<'_> {
             bytes: self.bytes.into_owned().into(),
             compression: self.compression,
             format: self.format,
+            is_binary: self.is_binary,
         }
     }
 }
@@ -103,7 +130,7 @@ impl BodyFormat {
             Self::Charset(charset) => Some(charset.name()),
             Self::MessagePack => Some(message_pack::NAME),
             Self::Schema(name) => Some(name),
-            Self::Text | Self::Binary => None,
+            Self::Text => None,
         }
     }
 }

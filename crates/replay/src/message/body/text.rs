@@ -6,9 +6,10 @@ use std::borrow::Cow;
 const MAX_NESTING: usize = 8;
 
 /// The text as it is written, and then after each round of resolving the escapes of JSON. A string occurs in a body if
-/// it occurs in one of these.
+/// it occurs in one of these. Bytes that are not UTF-8 have none.
 pub(crate) fn readings(bytes: &[u8]) -> Vec<Cow<'_, str>> {
-    let mut readings = vec![to_text(bytes)];
+    let Ok(written) = str::from_utf8(bytes) else { return Vec::new() };
+    let mut readings = vec![Cow::Borrowed(written)];
     let mut has_escapes = bytes.contains(&b'\\');
     while has_escapes
         && readings.len() <= MAX_NESTING
@@ -19,19 +20,6 @@ pub(crate) fn readings(bytes: &[u8]) -> Vec<Cow<'_, str>> {
         readings.push(unescape_json(text).into());
     }
     readings
-}
-
-/// Reads bytes that are not UTF-8 as Latin-1. That also keeps the strings within binary formats.
-pub fn to_text(bytes: &[u8]) -> Cow<'_, str> {
-    if let Ok(text) = str::from_utf8(bytes) {
-        return text.into();
-    }
-    let mut text = String::with_capacity(2 * bytes.len());
-    for chunk in bytes.utf8_chunks() {
-        text.push_str(chunk.valid());
-        text.extend(chunk.invalid().iter().copied().map(char::from));
-    }
-    text.into()
 }
 
 /// Resolves each valid escape sequence, even if the text as a whole is not JSON.

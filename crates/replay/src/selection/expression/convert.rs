@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 use super::check::BodyForm;
 use crate::dead_letter::broker_rules;
-use crate::message::body::MAX_DECODED_BYTES;
+use crate::message::body::{BodyError, MAX_DECODED_BYTES};
 use crate::message::{HeaderValue, Message};
 use crate::view::BrokerView;
 
@@ -61,7 +61,9 @@ pub(super) fn properties(message: &Message) -> Cel {
 pub(super) fn body(bytes: Cow<'_, [u8]>, form: BodyForm) -> Result<Cel, String> {
     match form {
         BodyForm::Bytes => Ok(Cel::Bytes(Arc::new(bytes.into_owned()))),
-        BodyForm::Text => Ok(Cel::from(String::from_utf8_lossy(&bytes).into_owned())),
+        BodyForm::Text => String::from_utf8(bytes.into_owned())
+            .map(Cel::from)
+            .map_err(|_| BodyError::Malformed("UTF-8").to_string()),
         BodyForm::Json if bytes.len() > MAX_DECODED_BYTES => {
             Err("the body has more than 1 MiB, and is not parsed as JSON: use body.contains()".to_owned())
         }

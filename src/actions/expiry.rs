@@ -6,7 +6,7 @@
 
 use jiff::Timestamp;
 use redrive_replay::message::Message;
-use redrive_replay::view::BrokerView;
+use redrive_replay::message::origin::BrokerView;
 use serde::Serialize;
 
 /// The earliest start of a retention period among the messages of a read, in milliseconds since 1970.

@@ -23,10 +23,10 @@ use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
 use redrive_replay::inspection::story::CopyHistory;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::origin::BrokerView;
 use redrive_replay::message::{Message, body, truncate};
 use redrive_replay::payload::Payload;
 use redrive_replay::selection::earliest_failure;
-use redrive_replay::view::BrokerView;
 use redrive_topology::routes::roles::QueueRoutes;
 
 use self::arrivals::RowArrivals;

@@ -45,5 +45,4 @@ pub mod run;
 pub mod selection;
 pub mod settings;
 pub mod sqs;
-pub mod view;
 pub mod words;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use redrive_replay::message::Message;
-use redrive_replay::view::BrokerView;
+use redrive_replay::message::origin::BrokerView;
 
 use super::report::CountsBy;
 use crate::resources::Bucket;

@@ -7,9 +7,9 @@ use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::secrets::mask_secrets;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::origin::BrokerView;
 use redrive_replay::message::{HeaderValue, Message};
 use redrive_replay::payload::Payload;
-use redrive_replay::view::BrokerView;
 use serde::Serialize;
 
 use crate::resources::timestamp;

@@ -6,8 +6,8 @@ use redrive_replay::dead_letter::rewrite::header::RESTORED_BY;
 use redrive_replay::dead_letter::{kept, relocate};
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::origin::BrokerView;
 use redrive_replay::message::{Message, Properties, size};
-use redrive_replay::view::BrokerView;
 
 use super::error::RestoreError;
 use super::file::ExportFile;

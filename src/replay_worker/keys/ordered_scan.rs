@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use redrive_replay::kafka::record::RecordPosition;
 use redrive_replay::keys::{PassOrder, SharedHistory};
 use redrive_replay::message::Message;
+use redrive_replay::message::origin::BrokerView;
 use redrive_replay::selection::log_scope::LogScope;
-use redrive_replay::view::BrokerView;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};

@@ -12,6 +12,7 @@ use redrive_replay::edit::{AppliedEdit, EditRecord};
 use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
 use redrive_replay::kafka::record::RecordPosition;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::origin::BrokerView;
 use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties, size};
 use redrive_replay::plan::messages::PlanPosition;
 use redrive_replay::policy::PartFacts;
@@ -19,7 +20,6 @@ use redrive_replay::results::returns::ReturnKey;
 use redrive_replay::selection::classifier::arrived_later;
 use redrive_replay::selection::message_groups::GroupKey;
 use redrive_replay::settings::{KeptReason, MessageDecision, RunFence};
-use redrive_replay::view::BrokerView;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 

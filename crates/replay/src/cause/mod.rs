@@ -33,8 +33,8 @@ use crate::dead_letter::secrets::mask_secrets;
 use crate::dead_letter::{broker_rules, envelope, origin};
 use crate::framework;
 use crate::message::broker::has_reserved_header;
+use crate::message::origin::BrokerView;
 use crate::message::{Message, truncate};
-use crate::view::BrokerView;
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
 const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";

@@ -11,8 +11,8 @@ use crate::cause::sketch::ValueSketch;
 use crate::dead_letter::failure::{FailureContext, publish_time};
 use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
+use crate::message::origin::BrokerView;
 use crate::message::{Message, truncate};
-use crate::view::BrokerView;
 
 /// The longest attribute value that is kept, in characters.
 const MAX_VALUE: usize = 255;

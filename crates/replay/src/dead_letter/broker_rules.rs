@@ -6,13 +6,13 @@ use crate::kafka::record as kafka;
 use crate::message::broker::BrokerKind;
 use crate::message::event::MessageEvent;
 pub use crate::message::missing_target::MissingTarget;
+use crate::message::origin::BrokerView;
 use crate::message::publishing::{MoveRefusal, Purpose, Wire};
-use crate::message::{HeaderValue, Message, Outgoing, Properties, death, kafka_view};
+use crate::message::{HeaderValue, Message, Outgoing, Properties, death};
 pub use crate::nats::origin::SubjectRoute;
 use crate::nats::{format as nats, origin as nats_origin};
 use crate::sqs::format as sqs;
 pub use crate::sqs::named_target::{NamedTarget, TargetNameError};
-use crate::view::BrokerView;
 
 pub(super) struct RecordedFailure {
     pub(super) queue: Option<String>,
@@ -256,7 +256,7 @@ pub(super) fn is_error_text(header: &str) -> bool {
 /// Removes the values that a later header of the same name hides.
 pub(crate) fn remove_earlier_values(properties: &mut Properties, is_removed: impl Fn(&str) -> bool) {
     match BrokerKind::of(properties) {
-        BrokerKind::Kafka => kafka_view::remove_earlier_values(properties, is_removed),
+        BrokerKind::Kafka => crate::message::origin::kafka::remove_earlier_values(properties, is_removed),
         BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
     }
 }

@@ -9,8 +9,8 @@ use crate::dead_letter::stack_trace::{reported_exception, without_frames};
 use crate::framework::{self, FRAMEWORKS, FieldLocation, FrameworkColumn, FrameworkTable};
 use crate::message::broker::BrokerKind;
 use crate::message::header_types::read_list;
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, truncate};
-use crate::view::BrokerView;
 
 /// The longest error message that is read, in characters.
 const MAX_CHARACTERS: usize = 1_000;

@@ -11,8 +11,8 @@ use crate::dead_letter::{inherited, origin};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
 use crate::message::broker::BrokerKind;
 use crate::message::death::{self, Death, Deaths};
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, to_seconds};
-use crate::view::BrokerView;
 
 const EXPIRED: &str = "expired";
 

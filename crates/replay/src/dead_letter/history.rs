@@ -3,8 +3,8 @@
 use super::{broker_rules, failure, origin, rewrite};
 use crate::framework::FrameworkTable;
 use crate::message::event::MessageEvent;
+use crate::message::origin::BrokerView;
 use crate::message::{Message, death};
-use crate::view::BrokerView;
 
 /// The history of a message. For repeated deaths with the same queue and reason, the broker records only the first
 /// time.

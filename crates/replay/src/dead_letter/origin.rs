@@ -9,8 +9,8 @@ pub use crate::framework::OriginWitness;
 use crate::framework::{self, FAILURE_STAMP};
 use crate::message::death::{self, Death};
 use crate::message::header_types::read_list;
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
-use crate::view::BrokerView;
 
 /// Headers in which a replayed message keeps its origin.
 pub mod header {

@@ -9,8 +9,8 @@ use crate::dead_letter::origin::arrival;
 use crate::dead_letter::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
 use crate::dead_letter::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
 use crate::message::broker::has_reserved_header;
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, Properties};
-use crate::view::BrokerView;
 
 /// The properties with which the message is published again.
 #[must_use]

@@ -2,8 +2,8 @@
 
 use std::str::FromStr;
 
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
-use crate::view::BrokerView;
 
 const PLACEHOLDER: &str = "{traceId}";
 /// SQS has its value in the system attribute `AWSTraceHeader`.

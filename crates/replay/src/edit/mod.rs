@@ -26,10 +26,10 @@ use crate::framework::{FrameworkTable, is_retry_state_header};
 use crate::message::broker::{BrokerKind, RESERVED_HEADER, has_reserved_header};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, Outgoing};
 use crate::payload::{EnvelopeFields, Payload};
 pub use crate::settings::edit_failure::EditFailure;
-use crate::view::BrokerView;
 
 /// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
 pub const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";

@@ -11,8 +11,8 @@ use super::json;
 use crate::message::body::DecodedBody;
 use crate::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
 use crate::message::broker::{BrokerKind, RESERVED_HEADER};
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
-use crate::view::BrokerView;
 
 /// A column of the table for which users can name a header or a field of the body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::message::kafka_view::{OrderedValue, RecordView};
+use crate::message::origin::kafka::{OrderedValue, RecordView};
 use crate::message::{HeaderValue, Properties};
 
 /// The start of the names of Quarkus's headers, if it writes this one before the inherited ones.

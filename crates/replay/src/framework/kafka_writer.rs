@@ -8,7 +8,7 @@ use super::kafka_table::{HeaderPlacement, RECORD_FRAMEWORKS};
 use super::writer::REPLAYED_AT;
 use super::{FieldLocation, FrameworkFormat};
 use crate::kafka::names::is_named_after;
-use crate::message::kafka_view::{HeaderOrder, MatchedRows, RecordView};
+use crate::message::origin::kafka::{HeaderOrder, MatchedRows, RecordView};
 use crate::message::{HeaderValue, Message, Properties};
 
 /// A row that has recorded a failure in the record.

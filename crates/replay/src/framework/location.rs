@@ -9,8 +9,8 @@ use super::kafka_headers::{newest_text, newest_value};
 use super::{json, php};
 use crate::message::body::base64_text;
 use crate::message::broker::BrokerKind;
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
-use crate::view::BrokerView;
 
 /// Symfony's JSON serializer writes each class of stamps to a header with this prefix.
 const STAMP_HEADER: &str = r"X-Message-Stamp-Symfony\Component\Messenger\Stamp\";

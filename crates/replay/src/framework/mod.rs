@@ -37,7 +37,7 @@ pub(crate) use self::table::{
 };
 use crate::message::broker::{BrokerKind, has_reserved_header};
 use crate::message::header_types::HeaderTypes;
-use crate::message::kafka_view::RecordView;
+use crate::message::origin::kafka::RecordView;
 use crate::message::{HeaderValue, Message, Properties};
 
 /// The locations of one value, in order of preference.

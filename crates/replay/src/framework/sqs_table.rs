@@ -10,7 +10,7 @@ use super::table::{
     CELERY, CONSUMER, EMPTY, MASSTRANSIT, MASSTRANSIT_ENVELOPE, OTHERS, WATERMILL, WOLVERINE,
 };
 use crate::message::Properties;
-use crate::sqs::view::{DeadLetterWriter, SqsView};
+use crate::message::origin::sqs::{DeadLetterWriter, SqsView};
 
 pub(super) static SQS_FRAMEWORKS: &[FrameworkFormat] =
     &[CELERY_ON_SQS, CONSUMER, MASSTRANSIT_ON_SQS, MASSTRANSIT_ENVELOPE, WOLVERINE, WATERMILL];

@@ -24,8 +24,8 @@ use crate::framework::{
     service_row,
 };
 use crate::message::fingerprint::Fingerprint;
+use crate::message::origin::BrokerView;
 use crate::message::{Message, Properties};
-use crate::view::BrokerView;
 
 /// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
 const FAILURE_HEADERS: [&str; 6] =

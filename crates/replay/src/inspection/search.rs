@@ -19,9 +19,9 @@ use crate::inspection::export::ExportRules;
 
 use crate::message::body::text::{readings, unescape_json};
 use crate::message::body::{self, BodyError, BodyFormat, Compression};
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, truncate};
 use crate::payload::Payload;
-use crate::view::BrokerView;
 use crate::words::BrokerWords;
 
 const MAX_SEARCH_CHARACTERS: usize = 200;

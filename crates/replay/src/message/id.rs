@@ -3,7 +3,7 @@
 use aws_lc_rs::digest::{Context, Digest, SHA256};
 
 use crate::message::broker::identifying_items;
-use crate::message::kafka_view::RecordView;
+use crate::message::origin::kafka::RecordView;
 use crate::message::{HeaderValue, Message, Properties, death};
 
 /// Headers that the broker changes with every delivery, even if a message is only inspected or read again after a

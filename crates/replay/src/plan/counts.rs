@@ -19,6 +19,7 @@ use crate::framework;
 use crate::keys::{KeyCounts, KeyId, OutdatedSelector};
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
+use crate::message::origin::BrokerView;
 use crate::message::{Message, size};
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
@@ -26,7 +27,6 @@ use crate::selection::message_groups::ordered_group;
 use crate::selection::parsed::{ParsedMessage, ParsedValues};
 use crate::settings::setting_names::SettingNames;
 use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
-use crate::view::BrokerView;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
 const MAX_IDS: usize = 1_000_000;

@@ -21,11 +21,11 @@ use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header;
 use crate::framework::{self, FrameworkTable, php};
 use crate::message::header_types::read_integer;
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, death};
 use crate::selection::classifier::was_moved_by;
 use crate::selection::end_offsets::EndOffsets;
 use crate::settings::RunFence;
-use crate::view::BrokerView;
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
 const MAX_REMEMBERED: usize = 250_000;

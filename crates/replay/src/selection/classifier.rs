@@ -21,6 +21,7 @@ use crate::keys::{LetterRole, SharedHistory};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::{HeaderTypes, read_integer};
 use crate::message::id::replay_id;
+use crate::message::origin::BrokerView;
 use crate::message::publishing::MoveRefusal;
 use crate::message::{HeaderValue, Message, Outgoing, death};
 use crate::selection::end_offsets::EndOffsets;
@@ -31,7 +32,6 @@ use crate::selection::schedule::{
 };
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence, millis};
-use crate::view::BrokerView;
 
 const TAKEN_OVER: &str = "some dead letters have failed elsewhere, and go to this pipeline's consumers: to return them instead, name their origin in to.queue";
 

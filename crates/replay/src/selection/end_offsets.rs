@@ -1,7 +1,7 @@
 //! The end marker of a topic. A timestamp can't serve as one, because each producer chooses its own.
 
 use crate::message::Message;
-use crate::view::BrokerView;
+use crate::message::origin::BrokerView;
 
 /// Where the partitions of a topic ended at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]

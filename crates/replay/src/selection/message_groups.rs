@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
-use crate::view::BrokerView;
+use crate::message::origin::BrokerView;
 
 /// The hash of a group's name. A plan stores it in place of the fingerprints of its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

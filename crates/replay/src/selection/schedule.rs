@@ -15,9 +15,9 @@ use crate::dead_letter::rewrite::header;
 use crate::framework::FrameworkTable;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
 pub use crate::settings::thresholds::MAX_AGE;
-use crate::view::BrokerView;
 
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, PartialEq, Eq)]

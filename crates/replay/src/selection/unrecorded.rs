@@ -8,8 +8,8 @@ use super::{CompiledSelection, Criteria};
 use crate::dead_letter::broker_rules::{MissingTarget, missing_target};
 use crate::message::Message;
 use crate::message::broker::BrokerKind;
+use crate::message::origin::BrokerView;
 use crate::settings::RunFence;
-use crate::view::BrokerView;
 
 /// When a message was sent, in seconds since 1970, if a redrive policy has moved it at some later time.
 pub fn earliest_failure(message: &Message) -> Option<u64> {

@@ -5,5 +5,4 @@ pub mod format;
 pub mod named_target;
 pub(crate) mod outgoing;
 pub mod routes;
-pub(crate) mod view;
 pub(crate) mod words;

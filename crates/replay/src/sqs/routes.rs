@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
-use super::view::FIFO_SUFFIX;
 use crate::kafka::topic::is_dead_letter_name;
+use crate::message::origin::sqs::FIFO_SUFFIX;
 use crate::sqs::format::queue_settings::QueueSettings;
 
 /// For each target of a redrive policy, the queues with that policy.

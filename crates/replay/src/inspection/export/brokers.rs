@@ -12,7 +12,7 @@ use self::nats::ExportedNatsParts;
 use self::sqs::ExportedSqsParts;
 use crate::message::Properties;
 use crate::message::broker::BrokerKind;
-use crate::view::BrokerView;
+use crate::message::origin::BrokerView;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -12,8 +12,8 @@ use crate::dead_letter::secrets::mask_secrets;
 use crate::message::broker::SOURCE_ID;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
+use crate::message::origin::BrokerView;
 use crate::message::{Message, truncate};
-use crate::view::BrokerView;
 
 /// The longest error, id or name that a story keeps, in characters.
 const MAX_TEXT: usize = 400;

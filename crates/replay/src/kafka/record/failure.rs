@@ -4,7 +4,7 @@ use super::RecordView;
 use super::rewrite::{arrival_millis, read_partition};
 use crate::framework::{RecordColumns, newest_value, record_rows};
 use crate::message::event::MessageEvent;
-use crate::message::kafka_view::OrderedValue;
+use crate::message::origin::kafka::OrderedValue;
 use crate::message::{HeaderValue, Properties};
 
 /// Where a record has failed. Each part is `None` if its writer does not record it.

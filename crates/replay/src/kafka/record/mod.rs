@@ -22,8 +22,8 @@ pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, origin_milli
 use crate::framework::{binary_number_bytes, match_record_rows};
 use crate::message::body::Compression;
 use crate::message::broker::RESERVED_HEADER;
-use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue, set_rows};
-pub use crate::message::kafka_view::{RecordPosition, RecordView, is_record};
+use crate::message::origin::kafka::{HeaderOrder, OrderedHeader, OrderedValue, set_rows};
+pub use crate::message::origin::kafka::{RecordPosition, RecordView, is_record};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The header of a batch, and the longest encoding of a record's own lengths and deltas.

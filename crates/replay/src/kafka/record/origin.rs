@@ -13,7 +13,7 @@ use crate::framework::{
 };
 use crate::kafka::names::leads_to;
 use crate::message::header_types::read_integer;
-use crate::message::kafka_view::OrderedValue;
+use crate::message::origin::kafka::OrderedValue;
 use crate::message::replay_header as header;
 use crate::message::{HeaderValue, Message, Properties};
 

@@ -7,7 +7,7 @@ use crate::framework::{
     FrameworkColumn, FrameworkFormat, FrameworkTable, all_record_rows, is_deserialization_header, record_rows,
 };
 use crate::message::broker::RESERVED_HEADER;
-use crate::message::kafka_view::RecordView;
+use crate::message::origin::kafka::RecordView;
 use crate::message::{Message, Properties};
 
 /// Records where a dead letter has failed, before the headers of its failure are removed.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::message::kafka_view::{RecordView, set_schema};
+use crate::message::origin::kafka::{RecordView, set_schema};
 use crate::message::{HeaderValue, Message};
 
 const ID_HEADER: &str = "__value_schema_id";

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::names::ConsumerName;
-use super::time::NatsTime;
+use crate::message::origin::nats_time::NatsTime;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AdvisoryKind {

@@ -5,8 +5,8 @@ use super::desired::OWNER_KEY;
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header};
 use super::settings::{StreamConfig, StreamRetention};
 use super::stored::{NewStreamMessage, StoredMessage};
-use super::view::NatsView;
 use crate::kafka::names::is_dead_letter_name;
+use crate::message::origin::nats::NatsView;
 use crate::message::{Message, Properties};
 
 /// A restored message has its `Nats-Msg-Id` in this header, which the server ignores.

@@ -14,9 +14,9 @@ use super::headers::{NatsHeaders, PublishRefusal, is_server_header, line_overhea
 use super::names::ConsumerName;
 use super::stored::{NewStreamMessage, StoredMessage};
 use super::subject::may_be_altered;
-use super::time::NatsTime;
-use super::view::NatsView;
 use crate::message::broker::RESERVED_HEADER;
+use crate::message::origin::nats::NatsView;
+use crate::message::origin::nats_time::NatsTime;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The header of a [`Message`] with the reason of `term`. No producer can send a name with a colon.

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use super::advisory::{Advisory, AdvisoryKind};
 use super::rewinds::SourceRewinds;
 use super::settings::{ConsumerInfo, StreamInfo};
-use super::time::NatsTime;
 use crate::count::Count;
+use crate::message::origin::nats_time::NatsTime;
 
 const MAX_LISTED_UNCOPYABLE: usize = 10;
 /// As long as the alert `RedriveMessagesNotCollected` fires.

@@ -20,10 +20,8 @@ mod stored;
 mod subject;
 #[cfg(test)]
 mod tests;
-mod time;
 mod transform;
 mod version;
-mod view;
 
 pub use self::account::AccountInfo;
 pub use self::advisory::{Advisory, AdvisoryKind};
@@ -37,6 +35,6 @@ pub use self::settings::*;
 pub use self::stored::{NewStreamMessage, StoredMessage};
 pub use self::subject::is_literal_subject;
 pub(crate) use self::subject::{subject_matches, subjects_overlap};
-pub use self::time::NatsTime;
 pub use self::version::NatsVersion;
-pub use self::view::NatsView;
+pub use crate::message::origin::nats::NatsView;
+pub use crate::message::origin::nats_time::NatsTime;

@@ -6,8 +6,8 @@ use super::dead_letter::{MESSAGE_ID, ORIGIN_MESSAGE_ID, REPLAY_ID_PREFIX, TERM_R
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header, is_valid_header};
 use super::stored::NewStreamMessage;
 use super::subject::{is_literal_subject, may_be_altered};
-use super::time::NatsTime;
-use super::view::NatsView;
+use crate::message::origin::nats::NatsView;
+use crate::message::origin::nats_time::NatsTime;
 use crate::message::{HeaderValue, Properties};
 
 /// The producer's subject, for a consumer that receives replays on `replaySubject`.

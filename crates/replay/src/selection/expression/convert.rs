@@ -11,8 +11,8 @@ use serde_json::Value as Json;
 use super::check::BodyForm;
 use crate::dead_letter::broker_rules;
 use crate::message::body::{BodyError, MAX_DECODED_BYTES};
+use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
-use crate::view::BrokerView;
 
 /// Lists and tables that are nested deeper become null.
 const MAX_DEPTH: usize = 32;

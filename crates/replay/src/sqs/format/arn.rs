@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::sqs::view::FIFO_SUFFIX;
+use crate::message::origin::sqs::FIFO_SUFFIX;
 
 const FUNCTION_PREFIX: &str = "function:";
 /// The version that an invocation without a qualifier runs.

@@ -11,8 +11,8 @@ use crate::kafka::record::ARRIVAL_TIMESTAMP;
 use crate::message::event::MessageEvent;
 use crate::message::header_types::read_integer;
 use crate::message::missing_target::MissingTarget;
+use crate::message::origin::sqs::{DeadLetterWriter, SqsView};
 use crate::message::{Message, Properties};
-use crate::sqs::view::{DeadLetterWriter, SqsView};
 
 /// The broker's reason for a message that a redrive policy has moved.
 pub(crate) const RECEIVE_LIMIT: &str = "maxReceiveCount";

@@ -9,7 +9,7 @@ use super::attribute::{
 };
 use super::own_attribute::{OWN_ATTRIBUTE, key_of, pack};
 use crate::message::Properties;
-use crate::sqs::view::{SqsView, is_fifo};
+use crate::message::origin::sqs::{SqsView, is_fifo};
 
 /// The highest `MaximumMessageSize`, and the largest payload of an asynchronous invocation.
 pub const MAX_MESSAGE_BYTES: usize = 1 << 20;

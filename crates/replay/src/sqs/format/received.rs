@@ -7,8 +7,8 @@ use super::attribute::{MessageAttribute, MessageAttributes};
 use super::own_attribute::{OWN_ATTRIBUTE, unpack};
 use super::writer::recognise;
 use crate::message::broker::RESERVED_HEADER;
+use crate::message::origin::sqs::SqsView;
 use crate::message::{HeaderTable, Message, Properties};
-use crate::sqs::view::SqsView;
 
 /// A message that was read from a queue, without its receipt and the count and time of its receives.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,8 +10,8 @@ use super::own_attribute::SOURCE_ARN;
 use crate::framework::{remove_failure_headers, sqs_row};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
 use crate::message::broker::{RESERVED_HEADER, SOURCE_ID};
+use crate::message::origin::sqs::{DeadLetterWriter, SqsView, is_fifo, set_writer};
 use crate::message::{HeaderValue, Message, Outgoing, Properties};
-use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo, set_writer};
 
 /// An edit sets it to give the messages of a standard queue the group that a FIFO queue needs.
 pub const GROUP_HEADER: &str = "MessageGroupId";

@@ -7,8 +7,8 @@ use super::body::{JsonFields, REQUEST_PAYLOAD};
 use super::own_attribute::SOURCE_ARN;
 use crate::framework::rows_of;
 use crate::message::broker::BrokerKind;
+use crate::message::origin::sqs::DeadLetterWriter;
 use crate::message::{Message, Properties};
-use crate::sqs::view::DeadLetterWriter;
 
 /// The fields in which Lambda and EventBridge Pipes describe a failed batch.
 const BATCH_FIELDS: [&str; 3] = ["KinesisBatchInfo", "DDBStreamBatchInfo", "KafkaBatchInfo"];

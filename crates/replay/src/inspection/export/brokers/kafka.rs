@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use crate::inspection::export::header_types::read_bytes;
 use crate::kafka::record::attach;
 use crate::message::Message;
-use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue, RecordPosition, RecordView};
+use crate::message::origin::kafka::{HeaderOrder, OrderedHeader, OrderedValue, RecordPosition, RecordView};
 
 /// `Name` is a string, and `Bytes` is a string or `{"base64": …}`.
 #[derive(Serialize, Deserialize)]

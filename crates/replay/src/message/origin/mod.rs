@@ -2,11 +2,16 @@
 //!
 //! Shared code asks these questions, and names no broker. Each match is exhaustive, so a new broker must answer all.
 
+pub(crate) mod kafka;
+pub(crate) mod nats;
+pub(crate) mod nats_time;
+pub(crate) mod sqs;
+
 use crate::message::Properties;
 use crate::message::broker::BrokerKind;
-use crate::message::kafka_view::{RecordPosition, RecordView};
+use crate::message::origin::kafka::{RecordPosition, RecordView};
+use crate::message::origin::sqs::{DeadLetterWriter, SqsView, is_fifo};
 use crate::nats::format::NatsView;
-use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo};
 
 #[derive(Clone, Copy, Debug)]
 pub enum BrokerView<'a> {

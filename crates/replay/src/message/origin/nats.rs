@@ -1,9 +1,9 @@
 //! The parts of a dead letter for which a message has no field.
 
-use super::advisory::AdvisoryKind;
-use super::time::NatsTime;
 use crate::message::broker::BrokerKind;
+use crate::message::origin::nats_time::NatsTime;
 use crate::message::{HeaderValue, Properties};
+use crate::nats::format::AdvisoryKind;
 
 const ITEMS: usize = 4;
 

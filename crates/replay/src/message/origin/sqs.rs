@@ -3,7 +3,7 @@
 use crate::message::broker::{BrokerKind, RESERVED_HEADER};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
-pub(super) const FIFO_SUFFIX: &str = ".fifo";
+pub(crate) const FIFO_SUFFIX: &str = ".fifo";
 const ITEMS: usize = 10;
 
 /// What has put a message into its dead-letter queue.

@@ -6,7 +6,6 @@
 
 use jiff::Timestamp;
 use redrive_replay::message::Message;
-use redrive_replay::message::origin::BrokerView;
 use serde::Serialize;
 
 /// The earliest start of a retention period among the messages of a read, in milliseconds since 1970.
@@ -15,7 +14,7 @@ pub(crate) struct OldestSend(Option<u64>);
 
 impl OldestSend {
     pub(crate) fn add(&mut self, message: &Message) {
-        let sent = BrokerView::of(&message.properties).sent_at();
+        let sent = message.origin.sent_at();
         self.0 = self.0.into_iter().chain(sent).min();
     }
 

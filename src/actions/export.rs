@@ -14,7 +14,6 @@ use redrive_replay::inspection::search::{SearchGaps, TextSearch};
 use redrive_replay::keys::{OutdatedSelector, SharedHistory};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::origin::BrokerView;
 use redrive_replay::selection::parsed::ParsedMessage;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use redrive_replay::settings::RunFence;
@@ -252,9 +251,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
             SelectionAnswer::No => {}
             SelectionAnswer::OtherQueue => summary.of_other_queues += 1,
             SelectionAnswer::Unjudged(UnjudgedBy::Queue) => summary.work_queue_unknown += 1,
-            SelectionAnswer::Unjudged(UnjudgedBy::Age)
-                if BrokerView::of(&selected.properties).sent_at().is_some() =>
-            {
+            SelectionAnswer::Unjudged(UnjudgedBy::Age) if selected.origin.sent_at().is_some() => {
                 summary.without_failure_time += 1;
                 summary.time_advice = self.selection.criteria().explain_unrecorded_time(self.fence);
             }

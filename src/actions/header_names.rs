@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use redrive_replay::edit::is_managed_header;
 use redrive_replay::framework::{FrameworkTable, RowSuggestion};
 use redrive_replay::message::Message;
-use redrive_replay::message::broker::BrokerKind;
 
 const MAX_NAMES: usize = 100;
 const MAX_MESSAGES: u64 = 1_000;
@@ -24,9 +23,9 @@ impl HeaderNameSample {
             return;
         }
         self.messages += 1;
-        let has_writer = BrokerKind::of(&message.properties) != BrokerKind::RabbitMq;
-        for (name, _) in message.properties.shown_headers() {
-            if has_writer && frameworks.is_failure_header_in(&message.properties, name) {
+        let has_writer = !message.origin.is_rabbitmq();
+        for (name, _) in message.properties.iter_headers() {
+            if has_writer && frameworks.is_failure_header_in(&message.origin, name) {
                 continue;
             }
             if self.names.len() < MAX_NAMES && self.names.insert(name.clone()) && !is_managed_header(name) {

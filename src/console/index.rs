@@ -23,7 +23,6 @@ use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
 use redrive_replay::inspection::story::CopyHistory;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::origin::BrokerView;
 use redrive_replay::message::{Message, body, truncate};
 use redrive_replay::payload::Payload;
 use redrive_replay::selection::earliest_failure;
@@ -39,7 +38,6 @@ use crate::actions::expiry::OldestSend;
 use crate::actions::header_names::HeaderNameSample;
 use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::Capabilities;
 
 const MAX_ROWS: usize = 100_000;
 /// The memory limit for the rows of an index, including their causes and variants.
@@ -243,7 +241,7 @@ impl MessageIndex {
         {
             *self.without_target.entry(why).or_default() += 1;
         }
-        if self.queue.pipeline.is_none() && BrokerView::of(&message.properties).is_record() {
+        if self.queue.pipeline.is_none() && message.origin.is_record() {
             self.without_topic += u64::from(self.queue.failure_context().return_queue(message).is_none());
         }
     }
@@ -276,11 +274,11 @@ impl MessageIndex {
         let time = self.queue.frameworks.failure_time(message);
         let is_listed = |name: &String| match &self.queue.headers {
             Some(listed) => listed.contains(name),
-            None => !self.queue.frameworks.is_failure_header_in(&message.properties, name),
+            None => !self.queue.frameworks.is_failure_header_in(&message.origin, name),
         };
         let headers: Vec<_> = message
             .properties
-            .shown_headers()
+            .iter_headers()
             .filter(|(name, _)| is_listed(name) && !is_body_copy(name))
             .collect();
         let headers = headers.into_iter().filter_map(|(name, value)| {
@@ -298,13 +296,13 @@ impl MessageIndex {
             || cause.summary().to_owned(),
             |text| format!("{}: {}", cause.summary(), mask_secrets(&text)),
         );
-        let key = match Capabilities::of_message(&message.properties).has_message_groups {
-            true => Some(BrokerView::of(&message.properties).group().unwrap_or_default().to_owned()),
+        let key = match message.origin.broker().capabilities().has_message_groups {
+            true => Some(message.origin.group().unwrap_or_default().to_owned()),
             false => origin::origin(message).map(|origin| origin.routing_key),
         };
         let recorded = self.queue.frameworks.recorded_time(message);
         let own_key = self.read_key(message);
-        let ordering_key = BrokerView::of(&message.properties).ordering_key();
+        let ordering_key = message.origin.ordering_key();
         let ordering_key = ordering_key.or(own_key.as_deref().map(str::as_bytes));
         MessageRow {
             first_time: recorded

@@ -1,7 +1,7 @@
 //! What differs between brokers for their users: what a broker can do, and the words of its manual.
 
 use crate::kafka::words as kafka;
-use crate::message::Properties;
+
 use crate::message::broker::BrokerKind;
 use crate::nats::words as nats;
 use crate::rabbitmq::words as rabbitmq;
@@ -90,11 +90,6 @@ impl Capabilities {
         has_ledger: false,
         has_consumer_groups: true,
     };
-
-    /// Those of the broker from which a message was read.
-    pub fn of_message(properties: &Properties) -> Self {
-        BrokerKind::of(properties).capabilities()
-    }
 }
 
 impl Default for Capabilities {

@@ -99,7 +99,7 @@ pub fn envelopes(input: &[u8]) {
     let text = &*String::from_utf8_lossy(input);
     assert!(Arn::parse(text).is_none_or(|arn| arn.to_string() == text));
     let queue = Arn::parse("arn:aws:sqs:eu-west-1:111111111111:orders-dlq").expect("an ARN");
-    let pairs = text.lines().filter_map(|line| line.split_once('=')).filter(|(name, _)| !name.is_empty());
+    let pairs = text.lines().filter_map(|line| line.split_once('='));
     let to_attribute = |value: &str| MessageAttribute {
         data_type: "String".to_owned(),
         value: AttributeValue::Text(value.to_owned()),
@@ -133,7 +133,7 @@ fn check_sqs_message(mut message: Message) {
     let body = String::from_utf8_lossy(&message.body).into_owned();
     sqs::prepare_replay(&mut message);
     let target = SendTarget { is_fifo: false, max_bytes: 1_024 };
-    if let Ok(sent) = NewMessage::from_parts(message.properties, message.body, target) {
+    if let Ok(sent) = NewMessage::from_parts(&message.origin, &message.properties, message.body, target) {
         assert!(
             body.contains(&sent.body) && sent.size() <= target.max_bytes && !sent.attributes.contains_key("")
         );
@@ -171,11 +171,11 @@ pub fn record_headers(input: &[u8]) {
     let record = Record { headers: headers.clone(), ..Record::default() };
     DelayedRetryTopics::among(["orders_retry_2000"].into_iter()).add(&record, &["orders"]);
     let message = record.into_message("orders-dlt", "id");
-    RecordSource::of(&message.properties);
+    RecordSource::of(&message.origin, &message.properties);
     RecordOrigin::of(&message, FrameworkTable::BUILT_IN);
     KeptFor::read(&message.properties);
     check_dead_letter(&message);
-    assert_eq!(NewRecord::from_parts(message.properties, message.body).headers, headers);
+    assert_eq!(NewRecord::from_parts(message.origin, message.properties, message.body).headers, headers);
 }
 
 /// No advisory prevents the copy of its message, or makes it too large.
@@ -202,12 +202,19 @@ pub fn nats_headers(input: &[u8]) {
         let message = StoredMessage { subject, headers: input.to_vec(), ..StoredMessage::default() }
             .into_message(&name);
         check_dead_letter(&message);
-        if let Ok(copy) = NewStreamMessage::restored(&name, 1, &message.properties, Vec::new(), usize::MAX) {
+        if let Ok(copy) =
+            NewStreamMessage::restored(&name, 1, &message.origin, &message.properties, Vec::new(), usize::MAX)
+        {
             assert_eq!(copy.into_stored(0, NatsTime(0)).into_message(&name), message);
         }
-        if let Ok(replayed) =
-            NewStreamMessage::replayed(&message.properties, Vec::new(), None, NatsTime(0), usize::MAX)
-        {
+        if let Ok(replayed) = NewStreamMessage::replayed(
+            &message.origin,
+            &message.properties,
+            Vec::new(),
+            None,
+            NatsTime(0),
+            usize::MAX,
+        ) {
             assert_eq!(String::from_utf8_lossy(&replayed.headers.to_block()).matches("\nNats-").count(), 1);
         }
     }
@@ -234,7 +241,7 @@ pub fn exports(input: &[u8]) {
     let to_line = |message: Message| serde_json::to_string(&to_exported(message)).expect("JSON");
     let mut reader = ExportReader::new(1, false);
     for parsed in input.split(|byte| *byte == b'\n').filter_map(|line| reader.read_line(line).ok()) {
-        if sqs::is_sqs_message(&parsed.message.properties) {
+        if parsed.message.origin.sqs().is_some() {
             check_sqs_message(parsed.message.clone());
         }
         let line = to_line(parsed.message);

@@ -11,7 +11,6 @@ use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::message::Message;
 use redrive_replay::message::body::schema;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::origin::BrokerView;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
@@ -347,7 +346,7 @@ impl TargetAssignment {
             (ReplayTo::WorkQueue {}, None, Some(_)) => &mut self.unplanned.collected,
             (ReplayTo::WorkQueue {}, None, None) => match missing_target(message, &self.queue.frameworks) {
                 Some(why) => self.unplanned.without_target.entry(why).or_default(),
-                None if BrokerView::of(&message.properties).subject().is_some() => {
+                None if message.origin.subject().is_some() => {
                     self.unplanned.without_target.entry(MissingTarget::UnknownConsumer).or_default()
                 }
                 None => &mut self.unplanned.without_queue,
@@ -372,8 +371,8 @@ impl TargetAssignment {
         ParsedValues { fingerprint, cause, .. }: ParsedValues,
         failed_in: Option<String>,
     ) {
-        let is_unverified = self.to == (ReplayTo::WorkQueue {})
-            && BrokerView::of(&message.properties).is_target_unverified(&target);
+        let is_unverified =
+            self.to == (ReplayTo::WorkQueue {}) && message.origin.is_target_unverified(&target);
         let messages = match self.targets.entry(target) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => match (self.new_counter)(new.key()) {
@@ -417,9 +416,7 @@ impl MessageVisitor for TargetAssignment {
                 let values = parsed.into_values(self.selection.failure_context());
                 return self.assign(message, values);
             }
-            SelectionAnswer::Unjudged(UnjudgedBy::Age)
-                if BrokerView::of(&message.properties).sent_at().is_some() =>
-            {
+            SelectionAnswer::Unjudged(UnjudgedBy::Age) if message.origin.sent_at().is_some() => {
                 self.unplanned.without_failure_time += 1;
             }
             SelectionAnswer::Unjudged(by) => {

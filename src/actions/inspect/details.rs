@@ -56,11 +56,11 @@ impl CauseDetails {
         &self,
         message: &'a Message,
     ) -> impl Iterator<Item = (&'a String, &'a HeaderValue)> {
-        let headers = message.properties.shown_headers().take_while(|_| self.shows_all_headers);
+        let headers = message.properties.iter_headers().take_while(|_| self.shows_all_headers);
         headers.filter(|(name, _)| {
             !self.visible_headers.contains(*name)
                 && !is_body_copy(name)
-                && !self.frameworks.is_failure_header_in(&message.properties, name)
+                && !self.frameworks.is_failure_header_in(&message.origin, name)
         })
     }
 

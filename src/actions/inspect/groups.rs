@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use redrive_replay::message::Message;
-use redrive_replay::message::origin::BrokerView;
 
 use super::report::CountsBy;
 use crate::resources::Bucket;
@@ -20,7 +19,7 @@ pub(super) struct GroupCounts {
 
 impl GroupCounts {
     pub(super) fn add(&mut self, message: &Message) {
-        let Some(group) = BrokerView::of(&message.properties).group() else { return };
+        let Some(group) = message.origin.group() else { return };
         self.total += 1;
         if self.by_group.len() < MAX_COUNTED_GROUPS || self.by_group.contains_key(group) {
             *self.by_group.entry(group.to_owned()).or_default() += 1;

@@ -7,7 +7,6 @@ use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::secrets::mask_secrets;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::origin::BrokerView;
 use redrive_replay::message::{HeaderValue, Message};
 use redrive_replay::payload::Payload;
 use serde::Serialize;
@@ -106,7 +105,7 @@ impl MessageSample {
             };
             Some((name.clone(), short(&value)))
         };
-        let view = BrokerView::of(&message.properties);
+        let view = &message.origin;
         let data_type = |name: &String| Some((name.clone(), short(view.header_type(name)?)));
         let shows_body = with_body && !failure.is_ambiguous(queues);
 
@@ -131,7 +130,7 @@ impl MessageSample {
             message_group: view.group().map(short),
             sent: view.sent_at().and_then(|millis| timestamp(millis / 1_000)),
             attribute_types: headers.iter().filter_map(data_type).collect(),
-            record_key: record_key(&message.properties).filter(|_| shows_body).map(body),
+            record_key: record_key(message).filter(|_| shows_body).map(body),
             trace_url: None,
             matched: None,
             body: shows_body.then(|| decoded_body(message, frameworks)),
@@ -194,7 +193,7 @@ fn body(bytes: &[u8]) -> String {
 }
 
 fn decoded_body(message: &Message, frameworks: &FrameworkTable) -> String {
-    if BrokerView::of(&message.properties).is_tombstone() {
+    if message.origin.is_tombstone() {
         return "null (a tombstone)".to_owned();
     }
     match Payload::open(message, frameworks).content() {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::message::{Message, Outgoing, Properties};
+use redrive_replay::message::{Message, MessageOrigin, Outgoing, Properties};
 use redrive_topology::read_safety::ReaderOptions;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -129,6 +129,7 @@ impl Incident {
 
     fn fail(&self, queue: &str, cause: &str, messages: usize) {
         let message = Outgoing {
+            origin: MessageOrigin::default(),
             exchange: "shop".to_owned(),
             routing_key: cause.to_owned(),
             properties: Properties::default(),

@@ -6,7 +6,6 @@ use redrive_replay::dead_letter::rewrite::header::RESTORED_BY;
 use redrive_replay::dead_letter::{kept, relocate};
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::origin::BrokerView;
 use redrive_replay::message::{Message, Properties, size};
 
 use super::error::RestoreError;
@@ -36,7 +35,7 @@ pub(crate) struct RestoreTotals {
 
 impl RestoreTotals {
     pub(super) fn of(message: &AppendedMessage) -> Self {
-        let header_bytes = size::header_frame(&message.properties) as u64;
+        let header_bytes = size::without_body(&message.origin, &message.properties) as u64;
         Self { messages: 1, body_bytes: message.body.len() as u64, header_bytes }
     }
 
@@ -110,7 +109,7 @@ impl ExportMessages {
         self.file.seek_line(self.from_line)?;
         while let Some(message) = self.next_message(writer)? {
             // A record would lose its key and its repeated headers, and an AMQP message its properties.
-            if Capabilities::of_message(&message.prepared.properties).words != broker.words {
+            if message.prepared.origin.broker().capabilities().words != broker.words {
                 return Err(RestoreError::OtherProduct(self.file.line, broker.words.product));
             }
             let loss = writer
@@ -145,9 +144,14 @@ impl ExportMessages {
         let mut found = Vec::new();
         while let Some(RestoredMessage { prepared, exported, .. }) = self.next_message(writer)? {
             let size = RestoreTotals::of(&prepared);
-            let AppendedMessage { properties, body } = prepared;
-            let restored =
-                Message { routing_key: self.queue.name.clone(), properties, body, ..Message::default() };
+            let AppendedMessage { origin, properties, body } = prepared;
+            let restored = Message {
+                origin,
+                routing_key: self.queue.name.clone(),
+                properties,
+                body,
+                ..Message::default()
+            };
             if is_queued(Fingerprint::of(&restored)) || is_queued(exported) {
                 found.push((self.file.line, size));
             }
@@ -207,7 +211,8 @@ impl ExportMessages {
                 (logged.is_none() && writer.has_waiting_original(&line.message)).then_some(WAITING_ORIGINAL),
             );
             writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
-            let prepared = AppendedMessage { properties, body: line.message.body };
+            let prepared =
+                AppendedMessage { origin: line.message.origin, properties, body: line.message.body };
             return Ok(Some(RestoredMessage {
                 prepared,
                 exported,
@@ -221,7 +226,7 @@ impl ExportMessages {
 
     fn to_logged(&self, line: &ParsedExportLine, fingerprint: Fingerprint) -> Option<LoggedMessage> {
         let message = &line.message;
-        let (_, position) = BrokerView::of(&message.properties).log_position()?;
+        let (_, position) = message.origin.log_position()?;
         (message.routing_key == self.queue.name && line.integrity == LineIntegrity::Unchanged)
             .then(|| LoggedMessage { id: position.to_string(), fingerprint })
     }

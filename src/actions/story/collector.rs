@@ -133,8 +133,8 @@ impl StoryCollector {
 
     fn matches_message(&mut self, queue: &ReadableQueue, message: &Message, place: &CopyPlace) -> bool {
         // A kept record has the id of its position among the originals.
-        let has_own_id = !matches!(place, CopyPlace::Originals(_))
-            || BrokerKind::of(&message.properties) != BrokerKind::Kafka;
+        let has_own_id =
+            !matches!(place, CopyPlace::Originals(_)) || message.origin.broker() != BrokerKind::Kafka;
         let id = message.properties.message_id.as_ref().filter(|_| has_own_id);
         self.query.message_id.as_ref().is_none_or(|wanted| Some(wanted) == id)
             && self

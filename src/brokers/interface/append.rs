@@ -2,7 +2,7 @@
 
 use futures::future::BoxFuture;
 use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit};
-use redrive_replay::message::{Message, Properties};
+use redrive_replay::message::{Message, MessageOrigin, Properties};
 
 use super::error::BrokerError;
 
@@ -87,6 +87,7 @@ pub(crate) trait QueueRoom: Send + Sync {
 
 /// A message whose properties have passed [`QueueWriter::check`].
 pub(crate) struct AppendedMessage {
+    pub(crate) origin: MessageOrigin,
     pub(crate) properties: Properties,
     pub(crate) body: Vec<u8>,
 }

@@ -89,7 +89,7 @@ impl<V: MessageVisitor> VisitorSink<V> {
 impl<V: MessageVisitor> ScanSink for VisitorSink<V> {
     fn take(&mut self, message: Message) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            self.bytes += message.body.len() + size::header_frame(&message.properties);
+            self.bytes += message.body.len() + size::without_body(&message.origin, &message.properties);
             self.batch.push(message);
             if self.batch.len() >= BATCH_MESSAGES || self.bytes >= BATCH_BYTES {
                 self.flush().await;

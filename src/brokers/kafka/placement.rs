@@ -38,7 +38,7 @@ impl RecordPlacement for RecordedPartitions {
     fn place<'a>(&'a self, message: &'a Outgoing) -> BoxFuture<'a, Result<Option<i32>, BrokerError>> {
         Box::pin(async move {
             let existing = 0..self.count_partitions(&message.routing_key).await?;
-            Ok(RecordSource::of(&message.properties)
+            Ok(RecordSource::of(&message.origin, &message.properties)
                 .partition
                 .filter(|partition| existing.contains(partition)))
         })

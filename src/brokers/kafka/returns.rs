@@ -49,7 +49,10 @@ impl ReturnReader {
             if last_replay(&message) == Some(self.replay.as_str())
                 && let Some(id) = CopyId::of(&message.properties)
             {
-                returned.push(ReturnedCopy { id, group: RecordSource::of(&message.properties).group });
+                returned.push(ReturnedCopy {
+                    id,
+                    group: RecordSource::of(&message.origin, &message.properties).group,
+                });
             }
         }
         self.ends = ends;

@@ -115,7 +115,8 @@ impl TargetConsumers {
 
     /// Adds a record that is about to move. Returns whether it has failed in a further group.
     pub(super) fn add_outgoing(&self, message: &Outgoing) -> bool {
-        let group = RecordSource::of(&message.properties).group.filter(|group| !group.is_empty());
+        let group =
+            RecordSource::of(&message.origin, &message.properties).group.filter(|group| !group.is_empty());
         let mut state = self.state.lock();
         state.has_seen_records = true;
         let has_room = self.request.consumer_group.is_none() && state.failed_groups.len() < MAX_FAILED_GROUPS;

@@ -175,8 +175,8 @@ impl Transfer for KafkaTransfer {
     fn can_publish(&self, message: &Outgoing) -> bool {
         let limit = self.watch.as_ref().and_then(|watch| watch.max_record_size(&message.routing_key));
         limit.is_none_or(|limit| {
-            record_size(&message.properties, message.body.len()) as u64 <= limit
-                || smallest_size(&message.properties, &message.body) as u64 <= limit
+            record_size(&message.origin, &message.properties, message.body.len()) as u64 <= limit
+                || smallest_size(&message.origin, &message.properties, &message.body) as u64 <= limit
         })
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use redrive_replay::exits::ExitQuery;
-use redrive_replay::kafka::record::{NewRecord, RecordSource, RecordView, smallest_size};
+use redrive_replay::kafka::record::{NewRecord, RecordSource, smallest_size};
 use redrive_replay::kafka::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
 use redrive_replay::message::Message;
 
@@ -57,8 +57,9 @@ impl TopicWriter {
 
     /// A record returns to the partition from which it was exported, if the topic has that partition.
     async fn enqueue(&self, message: &AppendedMessage) -> Result<PendingRecord, QueueWriteError> {
-        let record = NewRecord::from_parts(message.properties.clone(), message.body.clone());
-        let size = smallest_size(&message.properties, &message.body) as u64;
+        let record =
+            NewRecord::from_parts(message.origin.clone(), message.properties.clone(), message.body.clone());
+        let size = smallest_size(&message.origin, &message.properties, &message.body) as u64;
         if self
             .topic
             .settings
@@ -68,7 +69,7 @@ impl TopicWriter {
             return Err(QueueWriteError::Rejected(format!("raise the topic's max.message.bytes to {size}")));
         }
         let existing = 0..self.topic.partitions.cast_signed();
-        let exported = RecordView::of(&message.properties).map(|record| record.position.partition);
+        let exported = message.origin.kafka().map(|record| record.position.partition);
         let partition = exported.filter(|partition| existing.contains(partition));
         Ok(self.producer()?.enqueue(&self.topic.name, partition, record).await)
     }
@@ -89,7 +90,7 @@ impl QueueWriter for TopicWriter {
             return None;
         } else if self.readers.groups.len() > 1 {
             format!("several consumer groups read {name:?} ({})", self.readers.describe())
-        } else if RecordSource::of(&exported.properties).topic.as_ref() == Some(name) {
+        } else if RecordSource::of(&exported.origin, &exported.properties).topic.as_ref() == Some(name) {
             format!("{name:?} is the work topic of these records")
         } else {
             return None;
@@ -104,8 +105,8 @@ impl QueueWriter for TopicWriter {
     }
 
     fn has_waiting_original(&self, exported: &Message) -> bool {
-        RecordView::of(&exported.properties).is_some_and(|record| {
-            self.topic.id.as_deref() == Some(record.topic_id)
+        exported.origin.kafka().is_some_and(|record| {
+            self.topic.id.as_deref() == Some(&record.topic_id)
                 && self.unsettled.as_ref().is_some_and(|unsettled| unsettled.contains(record.position))
         })
     }

@@ -56,9 +56,7 @@ impl MemoryBroker {
 
     /// Adds a dead letter, as if a consumer of this queue had rejected the message.
     pub(crate) fn dead_letter(&self, name: &str, message: Outgoing) {
-        let Outgoing { exchange, routing_key, properties, body } = message;
-        let message = Message { exchange, routing_key, redelivered: false, properties, body };
-        self.state.change(|state| dead_letter(state, name, message)).expect("a queue");
+        self.state.change(|state| dead_letter(state, name, message.into())).expect("a queue");
     }
 
     pub(crate) fn count_ready(&self, name: &str) -> u64 {
@@ -150,7 +148,7 @@ fn dead_letter(state: &mut BrokerState, name: &str, message: Message) -> Result<
 /// The message that a consumer of the queue `name` has rejected, addressed to its next queue.
 pub(super) fn to_rejected(name: &str, message: Message, next_queue: String) -> Outgoing {
     let earlier: u64 = deaths(&message).entries.iter().map(|death| death.count).sum();
-    let Message { exchange, routing_key, mut properties, body, .. } = message;
+    let Message { origin, exchange, routing_key, mut properties, body, .. } = message;
     let death = HeaderTable::from([
         ("count".to_owned(), HeaderValue::I64(earlier.cast_signed() + 1)),
         ("exchange".to_owned(), exchange.as_str().into()),
@@ -161,5 +159,5 @@ pub(super) fn to_rejected(name: &str, message: Message, next_queue: String) -> O
     ]);
     let deaths = HeaderValue::Array(vec![HeaderValue::Table(death)]);
     properties.headers.get_or_insert_default().insert("x-death".to_owned(), deaths);
-    Outgoing { exchange: String::new(), routing_key: next_queue, properties, body }
+    Outgoing { origin, exchange: String::new(), routing_key: next_queue, properties, body }
 }

@@ -11,8 +11,9 @@ use crate::brokers::interface::{BrokerError, ClientActivity};
 
 impl MemoryBroker {
     pub(crate) fn publish(&self, queue: &str, message: Message) {
-        let Message { properties, body, .. } = message;
-        let outgoing = Outgoing { exchange: String::new(), routing_key: queue.to_owned(), properties, body };
+        let Message { origin, properties, body, .. } = message;
+        let outgoing =
+            Outgoing { origin, exchange: String::new(), routing_key: queue.to_owned(), properties, body };
         assert!(self.state.change(|state| state.publish(outgoing)), "there is no queue {queue}");
     }
 

@@ -144,7 +144,8 @@ impl MemoryQueue {
     /// Returns the message as a consumer gets it.
     fn keep_record(&mut self, topic: &str, message: Message) -> Message {
         let Some(log) = &mut self.log else { return message };
-        let NewRecord { key, value, headers } = NewRecord::from_parts(message.properties, message.body);
+        let NewRecord { key, value, headers } =
+            NewRecord::from_parts(message.origin, message.properties, message.body);
         let offset = i64::try_from(log.len()).expect("a short log");
         let timestamp = clock::now().as_millisecond();
         let record = Record { partition: 0, offset, timestamp, key, value, headers };
@@ -188,9 +189,7 @@ impl BrokerState {
     pub(super) fn publish(&mut self, outgoing: Outgoing) -> bool {
         let name = self.exchanges.get(&outgoing.exchange).unwrap_or(&outgoing.routing_key).clone();
         let Some(queue) = self.queues.get_mut(&name) else { return false };
-        let Outgoing { exchange, routing_key, properties, body } = outgoing;
-        let message = Message { exchange, routing_key, redelivered: false, properties, body };
-        let message = queue.keep_record(&name, message);
+        let message = queue.keep_record(&name, outgoing.into());
         self.last_id += 1;
         // Only a work queue is declared with priorities.
         queue.has_priorities |= message.properties.priority.is_some() && queue.dead_letter_queue.is_some();

@@ -24,6 +24,7 @@ impl QueueWriter for MemoryWriter {
     fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt> {
         Box::pin(async move {
             let to_outgoing = |message: &AppendedMessage| Outgoing {
+                origin: message.origin.clone(),
                 exchange: String::new(),
                 routing_key: self.queue.clone(),
                 properties: message.properties.clone(),

@@ -272,7 +272,7 @@ impl TargetReader for NatsTargetReader {
         let mut subjects = self.subjects();
         let window_end = |subjects: &OutgoingSubjects| self.first()?.duplicate_window_end(subjects);
         let earlier_end = window_end(&subjects);
-        subjects.add_failure(&message.properties);
+        subjects.add_failure(&message.origin, &message.properties);
         self.admit(message).is_some_and(|(subject, bytes)| subjects.add(subject, bytes))
             || window_end(&subjects) > earlier_end
     }

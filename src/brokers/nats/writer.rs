@@ -2,7 +2,7 @@
 
 use futures::future::{BoxFuture, join_all};
 use redrive_replay::message::Message;
-use redrive_replay::nats::format::{NatsView, NewStreamMessage, PublishRefusal, StreamConfig, StreamState};
+use redrive_replay::nats::format::{NewStreamMessage, PublishRefusal, StreamConfig, StreamState};
 
 use super::client::{NatsError, NatsErrorKind, PendingAck};
 use super::dead_letters::DeadLetterStream;
@@ -40,13 +40,19 @@ impl NatsWriter {
         message: &AppendedMessage,
         random_id: u128,
     ) -> Result<NewStreamMessage, ContentRefusal> {
-        let AppendedMessage { properties, body } = message;
+        let AppendedMessage { origin, properties, body } = message;
         Ok(match &self.stream.consumer {
-            Some(consumer) => {
-                NewStreamMessage::restored(consumer, random_id, properties, body.clone(), self.max_bytes)?
-            }
+            Some(consumer) => NewStreamMessage::restored(
+                consumer,
+                random_id,
+                origin,
+                properties,
+                body.clone(),
+                self.max_bytes,
+            )?,
             None => NewStreamMessage::restored_to_application(
                 &self.config,
+                origin,
                 properties,
                 body.clone(),
                 self.max_bytes,
@@ -91,14 +97,14 @@ impl QueueWriter for NatsWriter {
     }
 
     fn warning(&self, exported: &Message) -> Option<&'static str> {
-        let view = NatsView::of(&exported.properties)?;
-        if self.stream.consumer.as_ref().is_some_and(|own| view.work_queue != own.work_queue()) {
+        let nats = exported.origin.nats()?;
+        if self.stream.consumer.as_ref().is_some_and(|own| nats.work_queue != own.work_queue()) {
             return Some(
                 "the message has failed in another consumer, and a replay would deliver it to this one",
             );
         }
         let StreamState { messages, first_ts, last_ts, .. } = self.state;
-        (messages > 0 && (first_ts..=last_ts).contains(&view.stored_at))
+        (messages > 0 && (first_ts..=last_ts).contains(&nats.stored_at))
             .then_some("if the original still waits in this queue, a replay would deliver the message twice")
     }
 

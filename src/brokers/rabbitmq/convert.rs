@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable, ShortString};
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_replay::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Properties};
 
 /// Converts a delivery to a message. The body is moved; the properties are copied, because lapin only lends them.
 pub fn message(delivery: Delivery) -> Message {
     Message {
+        origin: MessageOrigin::RabbitMq,
         exchange: delivery.exchange.into(),
         routing_key: delivery.routing_key.into(),
         redelivered: delivery.redelivered,

@@ -33,11 +33,12 @@ impl TargetWatch {
 
     /// The rewrite has already checked the payload for a function.
     pub(super) fn can_publish(&self, message: &Outgoing) -> bool {
-        let Outgoing { routing_key: name, properties, body, .. } = message;
+        let Outgoing { origin, routing_key: name, properties, body, .. } = message;
         if self.query.limit_queue.as_ref() == Some(name) && self.storage_problem(name).is_some() {
             return false;
         }
-        function_name(name).is_some() || NewMessage::check(properties, body, self.send_target(name)).is_ok()
+        function_name(name).is_some()
+            || NewMessage::check(origin, properties, body, self.send_target(name)).is_ok()
     }
 }
 

@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use redrive_replay::exits::ExitQuery;
 use redrive_replay::message::Message;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
-use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, SqsView, is_fifo};
+use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, is_fifo};
 
 use super::client::{EntryError, SqsClient, unique_id};
 use super::target_watch::TargetWatch;
@@ -35,7 +35,8 @@ impl SqsWriter {
     fn prepare(&self, message: &AppendedMessage) -> Result<NewMessage, ContentRefusal> {
         let max_bytes = self.queue.max_message_size.unwrap_or(MAX_MESSAGE_BYTES);
         let target = SendTarget { is_fifo: self.queue.is_fifo, max_bytes };
-        let message = NewMessage::from_parts(message.properties.clone(), message.body.clone(), target)?;
+        let message =
+            NewMessage::from_parts(&message.origin, &message.properties, message.body.clone(), target)?;
         // SQS remembers an id for five minutes, even after a delete. With one that derives from the export, it would
         // confirm a second restore and drop it.
         Ok(NewMessage { deduplication_id: target.is_fifo.then(unique_id), ..message })
@@ -55,7 +56,7 @@ impl QueueWriter for SqsWriter {
         if self.queue.is_fifo {
             return Some(FOLLOWS_NEWER_MESSAGES);
         }
-        is_fifo(SqsView::of(&exported.properties)?.queue_arn)
+        is_fifo(&exported.origin.sqs()?.queue_arn)
             .then_some("the message is from a FIFO queue, and a standard queue does not keep its order")
     }
 

@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use redrive_replay::kafka::record::RecordPosition;
 use redrive_replay::keys::{PassOrder, SharedHistory};
 use redrive_replay::message::Message;
-use redrive_replay::message::origin::BrokerView;
 use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
 
@@ -21,7 +20,7 @@ struct OrderedVisitor<V> {
 
 impl<V: MessageVisitor> MessageVisitor for OrderedVisitor<V> {
     fn visit(&mut self, message: Message) {
-        let id = BrokerView::of(&message.properties).log_position().map(|(_, id)| id);
+        let id = message.origin.log_position().map(|(_, id)| id);
         if self.wanted.as_ref().is_some_and(|wanted| id.is_none_or(|id| !wanted.contains(&id))) {
             return;
         }

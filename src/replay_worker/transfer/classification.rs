@@ -12,8 +12,7 @@ use redrive_replay::edit::{AppliedEdit, EditRecord};
 use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
 use redrive_replay::kafka::record::RecordPosition;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::origin::BrokerView;
-use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties, size};
+use redrive_replay::message::{HeaderValue, Message, Outgoing, size};
 use redrive_replay::plan::messages::PlanPosition;
 use redrive_replay::policy::PartFacts;
 use redrive_replay::results::returns::ReturnKey;
@@ -202,7 +201,8 @@ impl Classification {
     ) -> ClassifiedMessage {
         let part = found.as_ref().map_or(0, |found| found.part);
         self.parts[part].classifier.prepare(&mut message);
-        let size = size::header_frame(&message.properties).saturating_add(message.body.len());
+        let size =
+            size::without_body(&message.origin, &message.properties).saturating_add(message.body.len());
         let classified = |decision, content| ClassifiedMessage {
             tag,
             bytes: size as u64,
@@ -212,7 +212,7 @@ impl Classification {
             return_of: None,
             group: None,
         };
-        let name = stable_name(&message.properties);
+        let name = stable_name(&message);
         let leave = |why| {
             classified(
                 MessageAction::Leave { why, name: name.filter(|_| why == KeptReason::Unmovable) },
@@ -235,7 +235,7 @@ impl Classification {
             cause,
             fingerprint: Some(fingerprint),
             position,
-            keyed_record: keyed_record(&message.properties),
+            keyed_record: keyed_record(&message),
             original,
             past,
             ..MessageContent::default()
@@ -330,19 +330,19 @@ impl Classification {
 }
 
 /// Unlike the position of a message, this is the same in each pass.
-fn stable_name(properties: &Properties) -> Option<String> {
-    let sequence =
-        || BrokerView::of(properties).dlq_sequence().map(|sequence| format!("DLQ sequence {sequence}"));
-    properties.message_id.clone().or_else(sequence)
+fn stable_name(message: &Message) -> Option<String> {
+    let sequence = || message.origin.dlq_sequence().map(|sequence| format!("DLQ sequence {sequence}"));
+    message.properties.message_id.clone().or_else(sequence)
 }
 
-fn keyed_record(properties: &Properties) -> Option<RecordPosition> {
-    record_key(properties)?;
-    Some(BrokerView::of(properties).log_position()?.1)
+fn keyed_record(message: &Message) -> Option<RecordPosition> {
+    record_key(message)?;
+    Some(message.origin.log_position()?.1)
 }
 
 fn without_body(message: &Message) -> Message {
     Message {
+        origin: message.origin.clone(),
         exchange: message.exchange.clone(),
         routing_key: message.routing_key.clone(),
         redelivered: message.redelivered,

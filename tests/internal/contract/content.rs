@@ -110,7 +110,8 @@ pub(super) async fn export_and_restore(fixture: &impl BrokerFixture) {
     let mut writer = broker.open_writer(fixture.vhost(), fixture.dlq_name(), "a test").await.unwrap();
     let properties = relocate::restore(&message, fixture.dlq_name(), writer.user());
     writer.check(&properties).unwrap();
-    let receipt = writer.append(&[AppendedMessage { properties, body: message.body }]).await;
+    let receipt =
+        writer.append(&[AppendedMessage { origin: message.origin, properties, body: message.body }]).await;
     writer.close().await;
     assert_eq!(receipt.outcomes, [WriteOutcome::Confirmed]);
 }

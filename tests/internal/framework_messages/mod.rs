@@ -9,7 +9,7 @@ mod replaying;
 
 use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use redrive_replay::dead_letter::rewrite::Wire;
-use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties};
+use redrive_replay::message::{HeaderValue, Message, MessageOrigin, Outgoing, Properties};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::selection::{CompiledSelection, Criteria};
@@ -40,6 +40,7 @@ fn message(json: &Value) -> Message {
         if let HeaderValue::Table(headers) = value(&json["headers"]) { Some(headers) } else { None };
     let (kind, content_type, reply_to) = (text("type"), text("contentType"), text("replyTo"));
     Message {
+        origin: MessageOrigin::RabbitMq,
         exchange: text("exchange").unwrap_or_default(),
         routing_key: text("routingKey").unwrap_or_default(),
         redelivered: false,

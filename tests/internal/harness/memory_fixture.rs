@@ -50,10 +50,10 @@ impl BrokerFixture for MemoryFixture {
     }
 
     async fn dead_letter(&self, messages: Vec<Message>) {
-        for Message { properties, body, .. } in messages {
+        for Message { origin, properties, body, .. } in messages {
             let exchange = EXCHANGE.to_owned();
             let routing_key = ROUTING_KEY.to_owned();
-            self.broker.dead_letter(WORK_QUEUE, Outgoing { exchange, routing_key, properties, body });
+            self.broker.dead_letter(WORK_QUEUE, Outgoing { origin, exchange, routing_key, properties, body });
             tokio::task::yield_now().await;
         }
     }

@@ -55,8 +55,8 @@ impl SharedQueue {
     }
 
     fn dead_letter(&self, number: u32) {
-        let Message { exchange, properties, body, .. } = order(number);
-        let message = Outgoing { exchange, routing_key: work_queue(number), properties, body };
+        let Message { origin, exchange, properties, body, .. } = order(number);
+        let message = Outgoing { origin, exchange, routing_key: work_queue(number), properties, body };
         self.broker.dead_letter(&work_queue(number), message);
     }
 

@@ -8,7 +8,6 @@ use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::stack_trace::root_cause;
 use crate::framework::{self, EASYNETQ, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON};
-use crate::message::broker::has_reserved_header;
 use crate::message::death::{self, Death};
 use crate::message::{HeaderValue, Message};
 
@@ -18,7 +17,7 @@ const MAX_ENVELOPE: usize = 1 << 20;
 /// Computes the earlier id from the parts of the message that earlier releases read. `None` if the id can't have
 /// changed.
 pub(crate) fn earlier_id(message: &Message, cause: &Cause, context: FailureContext<'_>) -> Option<String> {
-    if has_reserved_header(&message.properties) {
+    if !message.origin.is_rabbitmq() {
         return None;
     }
     let delay = death::first(message).filter(|first| origin::first_failure(message).as_ref() != Some(first));

@@ -32,8 +32,6 @@ use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::secrets::mask_secrets;
 use crate::dead_letter::{broker_rules, envelope, origin};
 use crate::framework;
-use crate::message::broker::has_reserved_header;
-use crate::message::origin::BrokerView;
 use crate::message::{Message, truncate};
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
@@ -91,13 +89,11 @@ impl Cause {
         let message_type = message_type.or_else(|| message.properties.kind.clone());
         // Otherwise the id would be the earlier id of all errors in such envelopes, and select those too.
         let message_type = message_type.or_else(|| Some(envelope::format_of(message)?.name.to_owned()));
-        let message_type = message_type.or_else(|| broker_rules::describe_sender(&message.properties));
+        let message_type = message_type.or_else(|| broker_rules::describe_sender(message));
         let failure = Failure::read(message, context);
         let key = origin::origin(message)
             .map_or_else(|| origin::arrival(message).1.to_owned(), |origin| origin.routing_key);
-        let routing_key = if has_reserved_header(&message.properties)
-            && !BrokerView::of(&message.properties).is_collected()
-        {
+        let routing_key = if !message.origin.is_rabbitmq() && !message.origin.is_collected() {
             // The source is all that a redrive policy records.
             let source = failure.queue.filter(|_| failure.reason.is_some());
             source.and_then(shorten).unwrap_or_else(|| NO_ROUTING_KEY.to_owned())
@@ -114,7 +110,7 @@ impl Cause {
 
     /// Whether the cause of this message is known to be the same with other queues. They can only outdate an error.
     pub(crate) fn is_same_in(&self, context: FailureContext<'_>, message: &Message) -> bool {
-        BrokerView::of(&message.properties).is_record()
+        message.origin.is_record()
             || matches!(self, Self::Error { .. }) && !context.has_outdated_error(message)
     }
 

@@ -11,7 +11,6 @@ use crate::cause::sketch::ValueSketch;
 use crate::dead_letter::failure::{FailureContext, publish_time};
 use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
-use crate::message::origin::BrokerView;
 use crate::message::{Message, truncate};
 
 /// The longest attribute value that is kept, in characters.
@@ -131,9 +130,8 @@ impl CauseValues {
         let cause = Cause::with_text(message, context, text.as_deref());
         let error_message = text.filter(|_| matches!(cause, Cause::Error { .. }));
         let recorded = context.frameworks.recorded_time(message);
-        let time = recorded.or_else(|| {
-            publish_time(message).filter(|_| !BrokerView::of(&message.properties).was_sent_after_failure())
-        });
+        let time =
+            recorded.or_else(|| publish_time(message).filter(|_| !message.origin.was_sent_after_failure()));
         Self {
             id: cause.id(),
             cause,

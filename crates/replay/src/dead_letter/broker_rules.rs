@@ -1,4 +1,4 @@
-//! The rules for dead letters that each broker's format supplies. [`BrokerView`] has the plain facts.
+//! The rules for dead letters that each broker's format supplies. [`MessageOrigin`] has the plain facts.
 
 use super::origin;
 use crate::framework::{self, FrameworkTable};
@@ -6,9 +6,8 @@ use crate::kafka::record as kafka;
 use crate::message::broker::BrokerKind;
 use crate::message::event::MessageEvent;
 pub use crate::message::missing_target::MissingTarget;
-use crate::message::origin::BrokerView;
 use crate::message::publishing::{MoveRefusal, Purpose, Wire};
-use crate::message::{HeaderValue, Message, Outgoing, Properties, death};
+use crate::message::{HeaderValue, Message, MessageOrigin, Outgoing, Properties, death};
 pub use crate::nats::origin::SubjectRoute;
 use crate::nats::{format as nats, origin as nats_origin};
 use crate::sqs::format as sqs;
@@ -25,18 +24,18 @@ pub(super) fn recorded_failure(
     frameworks: &FrameworkTable,
     routes: &[SubjectRoute],
 ) -> Option<RecordedFailure> {
-    Some(match BrokerView::of(&message.properties) {
-        BrokerView::RabbitMq => return None,
-        BrokerView::Kafka(_) => {
+    Some(match &message.origin {
+        MessageOrigin::RabbitMq => return None,
+        MessageOrigin::Kafka(_) => {
             RecordedFailure { queue: framework::work_queue(message, frameworks), reason: None }
         }
-        BrokerView::Sqs(view) => RecordedFailure {
+        MessageOrigin::Sqs(metadata) => RecordedFailure {
             queue: sqs::failed_in(message, frameworks),
-            reason: (view.writer == sqs::DeadLetterWriter::RedrivePolicy).then_some(sqs::RECEIVE_LIMIT),
+            reason: (metadata.writer == sqs::DeadLetterWriter::RedrivePolicy).then_some(sqs::RECEIVE_LIMIT),
         },
-        BrokerView::Nats(view) => RecordedFailure {
+        MessageOrigin::Nats(metadata) => RecordedFailure {
             queue: nats_origin::failed_in(message, frameworks, routes),
-            reason: view.kind.map(|kind| kind.reason()),
+            reason: metadata.kind.map(|kind| kind.reason()),
         },
     })
 }
@@ -47,31 +46,31 @@ pub(super) fn failure_time(
     in_headers: Option<u64>,
     last_replay: impl Fn() -> Option<u64>,
 ) -> Option<u64> {
-    match BrokerView::of(&message.properties) {
-        BrokerView::RabbitMq => in_headers.max(death::last_time(message)),
+    match &message.origin {
+        MessageOrigin::RabbitMq => in_headers.max(death::last_time(message)),
         // A time from before the last replay is that of an earlier failure.
-        BrokerView::Kafka(_) => in_headers
-            .filter(|time| Some(*time) >= last_replay())
-            .or_else(|| kafka::failure_time(&message.properties)),
-        BrokerView::Sqs(_) => in_headers.or_else(|| sqs::failure_time(&message.properties)),
-        BrokerView::Nats(view) => in_headers.or(Some(view.failed_at.seconds())),
+        MessageOrigin::Kafka(_) => {
+            in_headers.filter(|time| Some(*time) >= last_replay()).or_else(|| kafka::failure_time(message))
+        }
+        MessageOrigin::Sqs(_) => in_headers.or_else(|| sqs::failure_time(message)),
+        MessageOrigin::Nats(metadata) => in_headers.or(Some(metadata.failed_at.seconds())),
     }
 }
 
 /// Whether the timestamp of a message can be days before its failure.
-pub(super) fn has_only_send_time(properties: &Properties) -> bool {
-    match BrokerKind::of(properties) {
-        BrokerKind::Sqs => sqs::has_only_send_time(properties),
+pub(super) fn has_only_send_time(message: &Message) -> bool {
+    match message.origin.broker() {
+        BrokerKind::Sqs => sqs::has_only_send_time(message),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => false,
     }
 }
 
 /// Records the time of a failure, which the broker would replace when the dead letter moves to another queue.
-pub(super) fn keep_failure_time(properties: &mut Properties) {
-    match BrokerKind::of(properties) {
-        BrokerKind::Kafka => kafka::record_arrival(properties),
-        BrokerKind::Sqs => sqs::keep_failure(properties),
-        BrokerKind::RabbitMq | BrokerKind::Nats => {}
+pub(super) fn keep_failure_time(origin: &MessageOrigin, properties: &mut Properties) {
+    match origin {
+        MessageOrigin::Kafka(record) => kafka::record_arrival(record, properties),
+        MessageOrigin::Sqs(metadata) => sqs::keep_failure(metadata, properties),
+        MessageOrigin::RabbitMq | MessageOrigin::Nats(_) => {}
     }
 }
 
@@ -80,7 +79,7 @@ pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> Option<
     if framework::has_ambiguous_writer(message, frameworks) {
         return Some(MissingTarget::AmbiguousWriter);
     }
-    match BrokerKind::of(&message.properties) {
+    match message.origin.broker() {
         BrokerKind::Sqs => sqs::return_target(message, frameworks).err(),
         BrokerKind::Nats => nats_origin::origin_subject(message, frameworks)
             .is_none()
@@ -91,10 +90,10 @@ pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> Option<
 
 /// Where a message has failed, on a broker without exchanges or subjects.
 pub(crate) fn describe_source(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
-    match BrokerKind::of(&message.properties) {
+    match message.origin.broker() {
         BrokerKind::Kafka => {
             let topic = framework::work_queue(message, frameworks)?;
-            Some(match kafka::consumer_group(&message.properties) {
+            Some(match kafka::consumer_group(message) {
                 Some(group) => format!("{topic}, group {group}"),
                 None => topic,
             })
@@ -106,16 +105,16 @@ pub(crate) fn describe_source(message: &Message, frameworks: &FrameworkTable) ->
 
 /// The queues whose own settings have dead-lettered the message.
 pub(crate) fn dead_lettering_queues(message: &Message) -> Vec<String> {
-    match BrokerKind::of(&message.properties) {
-        BrokerKind::Sqs => Vec::from_iter(sqs::redrive_source(&message.properties)),
+    match message.origin.broker() {
+        BrokerKind::Sqs => Vec::from_iter(sqs::redrive_source(message)),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => death::queues(message).collect(),
     }
 }
 
 /// The service that has sent a message. It stands in for a missing message type.
-pub(crate) fn describe_sender(properties: &Properties) -> Option<String> {
-    match BrokerKind::of(properties) {
-        BrokerKind::Sqs => Some(format!("SNS topic {}", sqs::sns_topic(properties)?)),
+pub(crate) fn describe_sender(message: &Message) -> Option<String> {
+    match message.origin.broker() {
+        BrokerKind::Sqs => Some(format!("SNS topic {}", sqs::sns_topic(message)?)),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
     }
 }
@@ -123,9 +122,9 @@ pub(crate) fn describe_sender(properties: &Properties) -> Option<String> {
 /// When a message first failed, in milliseconds since 1970. Replays and restores don't change it.
 pub(crate) fn first_failure_millis(message: &Message) -> Option<u64> {
     let properties = &message.properties;
-    let seconds = match BrokerKind::of(properties) {
-        BrokerKind::Kafka => return kafka::origin_millis(properties),
-        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {
+    let seconds = match &message.origin {
+        MessageOrigin::Kafka(record) => return kafka::origin_millis(record, properties),
+        MessageOrigin::RabbitMq | MessageOrigin::Sqs(_) | MessageOrigin::Nats(_) => {
             let recorded = properties.header(origin::header::TIME).and_then(HeaderValue::as_time);
             recorded.or_else(|| origin::first_failure(message)?.time)?
         }
@@ -134,9 +133,9 @@ pub(crate) fn first_failure_millis(message: &Message) -> Option<u64> {
 }
 
 /// The key of the failed record. It is hidden wherever the body is.
-pub fn record_key(properties: &Properties) -> Option<&[u8]> {
-    match BrokerKind::of(properties) {
-        BrokerKind::Kafka => kafka::original_key(properties),
+pub fn record_key(message: &Message) -> Option<&[u8]> {
+    match message.origin.broker() {
+        BrokerKind::Kafka => kafka::original_key(message),
         BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => None,
     }
 }
@@ -152,31 +151,31 @@ pub(crate) fn is_keyed_by_subject(reason: &str) -> bool {
 }
 
 /// Whether a dead letter is known to have the headers, or else the key and the value, of the failed message.
-pub(crate) fn is_faithful_copy(properties: &Properties) -> bool {
-    match BrokerKind::of(properties) {
-        BrokerKind::Kafka => kafka::is_faithful_copy(properties),
+pub(crate) fn is_faithful_copy(message: &Message) -> bool {
+    match message.origin.broker() {
+        BrokerKind::Kafka => kafka::is_faithful_copy(message),
         BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => false,
     }
 }
 
 /// `None` if keys are matched as the patterns of a topic exchange.
 pub(crate) fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: &[String]) -> Option<bool> {
-    match BrokerView::of(&message.properties) {
+    match &message.origin {
         // The name of a group can have the wildcards of a pattern.
-        BrokerView::Sqs(view) => Some(keys.iter().any(|group| view.group == Some(group.as_str()))),
-        BrokerView::Nats(view) => {
+        MessageOrigin::Sqs(metadata) => Some(keys.iter().any(|group| metadata.group.as_ref() == Some(group))),
+        MessageOrigin::Nats(metadata) => {
             let origin = nats_origin::origin_subject(message, frameworks).unwrap_or_default();
             Some(keys.iter().any(|filter| {
-                nats::subject_matches(filter, view.subject) || nats::subject_matches(filter, &origin)
+                nats::subject_matches(filter, &metadata.subject) || nats::subject_matches(filter, &origin)
             }))
         }
-        BrokerView::RabbitMq | BrokerView::Kafka(_) => None,
+        MessageOrigin::RabbitMq | MessageOrigin::Kafka(_) => None,
     }
 }
 
 /// Keeps the parts of the origin that the publisher and later replays need. The publisher does not know the user's row.
 pub(super) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
-    match BrokerKind::of(&message.properties) {
+    match message.origin.broker() {
         BrokerKind::Kafka => kafka::keep_origin(message, frameworks),
         BrokerKind::Nats => nats_origin::restore_subject(message, frameworks),
         BrokerKind::RabbitMq | BrokerKind::Sqs => {}
@@ -185,7 +184,7 @@ pub(super) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
 
 /// Changes what the broker's format requires of a replayed message.
 pub(super) fn prepare_replay(message: &mut Message) {
-    match BrokerKind::of(&message.properties) {
+    match message.origin.broker() {
         BrokerKind::RabbitMq | BrokerKind::Kafka => {}
         BrokerKind::Sqs => sqs::prepare_replay(message),
         BrokerKind::Nats => {
@@ -196,15 +195,15 @@ pub(super) fn prepare_replay(message: &mut Message) {
 }
 
 /// Removes what is left of the record of a failure, after the edit.
-pub(super) fn remove_failure(properties: &mut Properties, target: &str, with_retries: bool) {
-    match BrokerKind::of(properties) {
-        BrokerKind::Kafka => kafka::prepare_replay(properties, target, with_retries),
+pub(super) fn remove_failure(message: &mut Message, target: &str, with_retries: bool) {
+    match message.origin.broker() {
+        BrokerKind::Kafka => kafka::prepare_replay(message, target, with_retries),
         BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
     }
 }
 
 pub(super) fn adapt_to_target(message: &mut Outgoing) {
-    match BrokerKind::of(&message.properties) {
+    match message.origin.broker() {
         BrokerKind::Sqs => sqs::adapt_to_target(message),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => {}
     }
@@ -212,7 +211,7 @@ pub(super) fn adapt_to_target(message: &mut Outgoing) {
 
 /// Refuses a message that the broker would refuse or change.
 pub(super) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
-    match BrokerKind::of(&message.properties) {
+    match message.origin.broker() {
         BrokerKind::RabbitMq => Ok(()),
         BrokerKind::Kafka => crate::kafka::outgoing::check(message, purpose, wire),
         BrokerKind::Sqs => crate::sqs::outgoing::check(message, purpose, wire),
@@ -222,10 +221,10 @@ pub(super) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -
 
 /// How `target` would get another input than at the first attempt.
 pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static str> {
-    match BrokerKind::of(&message.properties) {
+    match message.origin.broker() {
         BrokerKind::Sqs => crate::sqs::outgoing::replay_warning(message, target),
-        BrokerKind::Kafka => kafka::replay_warning(&message.properties),
-        BrokerKind::Nats => crate::nats::outgoing::replay_warning(&message.properties),
+        BrokerKind::Kafka => kafka::replay_warning(message),
+        BrokerKind::Nats => crate::nats::outgoing::replay_warning(&message.origin),
         BrokerKind::RabbitMq => None,
     }
 }
@@ -236,11 +235,13 @@ pub(super) fn events(
     frameworks: &FrameworkTable,
     has_failure_time: bool,
 ) -> Vec<MessageEvent> {
-    match BrokerView::of(&message.properties) {
-        BrokerView::RabbitMq => Vec::new(),
-        BrokerView::Kafka(_) => Vec::from_iter(kafka::RecordSource::of(&message.properties).into_event()),
-        BrokerView::Sqs(_) => sqs::events(message, frameworks, has_failure_time),
-        BrokerView::Nats(view) => crate::nats::history::events(&view).into(),
+    match &message.origin {
+        MessageOrigin::RabbitMq => Vec::new(),
+        MessageOrigin::Kafka(_) => {
+            Vec::from_iter(kafka::RecordSource::of(&message.origin, &message.properties).into_event())
+        }
+        MessageOrigin::Sqs(_) => sqs::events(message, frameworks, has_failure_time),
+        MessageOrigin::Nats(metadata) => crate::nats::history::events(metadata).into(),
     }
 }
 
@@ -254,10 +255,10 @@ pub(super) fn is_error_text(header: &str) -> bool {
 }
 
 /// Removes the values that a later header of the same name hides.
-pub(crate) fn remove_earlier_values(properties: &mut Properties, is_removed: impl Fn(&str) -> bool) {
-    match BrokerKind::of(properties) {
-        BrokerKind::Kafka => crate::message::origin::kafka::remove_earlier_values(properties, is_removed),
-        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
+pub(crate) fn remove_earlier_values(origin: &mut MessageOrigin, is_removed: impl Fn(&str) -> bool) {
+    match origin {
+        MessageOrigin::Kafka(record) => record.remove_earlier_values(is_removed),
+        MessageOrigin::RabbitMq | MessageOrigin::Sqs(_) | MessageOrigin::Nats(_) => {}
     }
 }
 

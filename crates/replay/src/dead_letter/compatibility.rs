@@ -6,7 +6,7 @@ use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
 use crate::framework::table::MASSTRANSIT_ENVELOPE;
 use crate::framework::{self, FieldLocation, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json};
-use crate::message::broker::{BrokerKind, has_reserved_header};
+
 use crate::message::{HeaderValue, Message, Properties};
 use crate::payload::{Payload, remove_custom_wrappers};
 
@@ -88,7 +88,7 @@ pub(crate) fn is_amqp10(properties: &Properties) -> bool {
 }
 
 /// Finds the traces of a conversion that RabbitMQ's `mc_amqpl.erl` does not reverse.
-pub(crate) fn check_amqp10(properties: &Properties) -> Option<IncompatibleFormat> {
+pub(crate) fn check_amqp10(Message { origin, properties, .. }: &Message) -> Option<IncompatibleFormat> {
     let ids = [("x-message-id", &properties.message_id), ("x-correlation-id", &properties.correlation_id)];
     let has_moved_id = ids.into_iter().any(|(name, id)| match properties.header(name) {
         Some(HeaderValue::Bytes(_)) => id.is_none(),
@@ -102,8 +102,8 @@ pub(crate) fn check_amqp10(properties: &Properties) -> Option<IncompatibleFormat
     };
     let changes = has_moved_id
         || properties.reply_to.as_ref().is_some_and(|address| address.starts_with("/exchanges/"))
-        || is_amqp10(properties) && properties.headers.iter().flatten().any(is_converted);
-    (changes && !has_reserved_header(properties)).then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
+        || is_amqp10(properties) && properties.iter_headers().any(is_converted);
+    (changes && origin.is_rabbitmq()).then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
 }
 
 /// Prepares one message. The counters of built-in rows in headers are left to [`crate::dead_letter::rewrite`].
@@ -143,7 +143,7 @@ impl ConsumerPreparation<'_> {
     /// MassTransit expects its envelope in a message without a content type, including inside a notification of SNS.
     fn reset_undeclared_envelope(&self, message: &mut Message) -> Option<Incompatibility> {
         let properties = &message.properties;
-        if !BrokerKind::of(properties).carries_only_text()
+        if !message.origin.broker().carries_only_text()
             || properties.content_type.is_some()
             || properties.header("Content-Type").is_some()
         {
@@ -213,7 +213,7 @@ fn clear(location: FieldLocation, message: &mut Message, blank: &str) -> Option<
 }
 
 fn is_signed(properties: &Properties) -> bool {
-    properties.headers.iter().flatten().any(|(name, _)| is_signature_header(name))
+    properties.iter_headers().any(|(name, _)| is_signature_header(name))
 }
 
 pub(crate) fn is_signature_header(name: &str) -> bool {

@@ -7,9 +7,7 @@ use crate::dead_letter::broker_rules;
 use crate::dead_letter::error_type::is_single_word;
 use crate::dead_letter::stack_trace::{reported_exception, without_frames};
 use crate::framework::{self, FRAMEWORKS, FieldLocation, FrameworkColumn, FrameworkTable};
-use crate::message::broker::BrokerKind;
 use crate::message::header_types::read_list;
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, truncate};
 
 /// The longest error message that is read, in characters.
@@ -69,13 +67,13 @@ impl FrameworkTable {
             .custom_value(message, FrameworkColumn::StackTrace)
             .map(Cow::into_owned)
             .or_else(|| built_in.next())?;
-        if matches!(trace, HeaderValue::Array(_)) && BrokerKind::of(&message.properties).has_frame_lists() {
+        if matches!(trace, HeaderValue::Array(_)) && message.origin.broker().has_frame_lists() {
             let frames = read_list(&trace)?;
             let lines: Vec<&str> = frames.iter().map(|frame| frame.trim_end()).collect();
             return Some(lines.join("\n").as_str().into());
         }
         // A header of NATS has one line, so a consumer writes its trace as a JSON string.
-        if BrokerView::of(&message.properties).has_text_headers()
+        if message.origin.has_text_headers()
             && let Some(Ok(lines)) = trace.as_text().map(serde_json::from_str::<String>)
         {
             return Some(lines.as_str().into());

@@ -9,9 +9,7 @@ use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::dead_letter::rewrite::{header, replays};
 use crate::dead_letter::{inherited, origin};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
-use crate::message::broker::BrokerKind;
 use crate::message::death::{self, Death, Deaths};
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, to_seconds};
 
 const EXPIRED: &str = "expired";
@@ -121,7 +119,7 @@ impl<'a> FailureContext<'a> {
 
     /// As [`Self::return_queue`], for a caller that has read [`Failure::queue`].
     pub fn return_queue_after(self, message: &Message, last: Option<String>) -> Option<String> {
-        if BrokerKind::of(&message.properties) != BrokerKind::RabbitMq {
+        if !message.origin.is_rabbitmq() {
             return last.filter(|_| broker_rules::missing_target(message, self.frameworks).is_none());
         }
         let entries = death::deaths(message).entries;
@@ -161,7 +159,7 @@ impl<'a> FailureContext<'a> {
     /// Whether the error in a message's headers is from another queue, or from before its last replay. No consumer reports an error if the message
     /// then expires or exceeds a limit.
     pub fn has_outdated_error(self, message: &Message) -> bool {
-        if !BrokerKind::of(&message.properties).replays_error_headers() {
+        if !message.origin.broker().replays_error_headers() {
             return false;
         }
         let is_of_other_queue = death::last(message).is_some_and(|last| {
@@ -213,7 +211,7 @@ impl<'a> FailureContext<'a> {
 
     /// How often consumers have attempted a message, if the broker or a library has counted that.
     pub fn attempts(self, message: &Message) -> Option<u64> {
-        let view = BrokerView::of(&message.properties);
+        let view = &message.origin;
         if view.is_collected() {
             return view.deliveries();
         }
@@ -244,8 +242,7 @@ impl<'a> FailureContext<'a> {
 impl FrameworkTable {
     /// When a message failed, in seconds since 1970. Falls back to when it was published.
     pub fn failure_time(&self, message: &Message) -> Option<u64> {
-        let published =
-            || publish_time(message).filter(|_| !broker_rules::has_only_send_time(&message.properties));
+        let published = || publish_time(message).filter(|_| !broker_rules::has_only_send_time(message));
         self.recorded_time(message).or_else(published)
     }
 
@@ -259,7 +256,7 @@ impl FrameworkTable {
     /// Whether [`Self::failure_time`] is only the time at which the failed message may have been published.
     pub(crate) fn has_only_publish_time(&self, message: &Message) -> bool {
         // Only a known writer is known to give a record a new timestamp.
-        let is_assumed = BrokerView::of(&message.properties).is_record()
+        let is_assumed = message.origin.is_record()
             && framework::formats(message).all(|row| row.record.is_none())
             && self.failure_times(message).next().is_none();
         (is_assumed || self.recorded_time(message).is_none()) && self.failure_time(message).is_some()

@@ -3,7 +3,6 @@
 use super::{broker_rules, failure, origin, rewrite};
 use crate::framework::FrameworkTable;
 use crate::message::event::MessageEvent;
-use crate::message::origin::BrokerView;
 use crate::message::{Message, death};
 
 /// The history of a message. For repeated deaths with the same queue and reason, the broker records only the first
@@ -21,7 +20,7 @@ pub fn events(message: &Message, frameworks: &FrameworkTable) -> Vec<MessageEven
     });
     let has_time = frameworks.failure_time(message).is_some();
     let by_broker = broker_rules::events(message, frameworks, has_time);
-    if BrokerView::of(&message.properties).subject().is_some() {
+    if message.origin.subject().is_some() {
         return replayed.into_iter().chain(by_broker).collect();
     }
     let mut deaths = death::deaths(message).entries;

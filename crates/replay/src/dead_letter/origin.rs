@@ -9,7 +9,6 @@ pub use crate::framework::OriginWitness;
 use crate::framework::{self, FAILURE_STAMP};
 use crate::message::death::{self, Death};
 use crate::message::header_types::read_list;
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
 
 /// Headers in which a replayed message keeps its origin.
@@ -57,7 +56,7 @@ impl Origin {
 /// key.
 #[must_use]
 pub fn origin(message: &Message) -> Option<Origin> {
-    if BrokerView::of(&message.properties).subject().is_some() {
+    if message.origin.subject().is_some() {
         return (!message.routing_key.is_empty()).then(|| by_arrival(message));
     }
     by_redrive(message).or_else(|| by_broker(message)).or_else(|| by_framework(message))
@@ -78,8 +77,7 @@ pub fn arrival(message: &Message) -> (&str, &str) {
     let text = |name| message.properties.header(name)?.as_text().filter(|text| text.len() <= MAX_NAME_BYTES);
     let recorded = text(header::ARRIVAL_EXCHANGE).zip(text(header::ARRIVAL_KEY));
     // On NATS, a restored message keeps its subject.
-    let may_have_moved =
-        message.exchange.is_empty() && BrokerView::of(&message.properties).subject().is_none();
+    let may_have_moved = message.exchange.is_empty() && message.origin.subject().is_none();
     recorded.filter(|_| may_have_moved).unwrap_or((&message.exchange, &message.routing_key))
 }
 

@@ -8,8 +8,6 @@ use super::broker_rules::keep_failure_time;
 use crate::dead_letter::origin::arrival;
 use crate::dead_letter::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
 use crate::dead_letter::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
-use crate::message::broker::has_reserved_header;
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, Properties};
 
 /// The properties with which the message is published again.
@@ -32,7 +30,7 @@ pub fn relocate(properties: Properties) -> Properties {
 /// The properties with which `user` publishes an exported message to `queue` through the default exchange.
 pub fn restore(message: &Message, queue: &str, user: &str) -> Properties {
     let mut properties = message.properties.clone();
-    if BrokerView::of(&properties).subject().is_some() {
+    if message.origin.subject().is_some() {
         return properties;
     }
     let user_id = properties.user_id.take_if(|id| id == user);
@@ -42,10 +40,10 @@ pub fn restore(message: &Message, queue: &str, user: &str) -> Properties {
         headers.insert(ARRIVAL_EXCHANGE.to_owned(), exchange.into());
         headers.insert(ARRIVAL_KEY.to_owned(), routing_key.into());
     }
-    if !has_reserved_header(&properties) {
+    if message.origin.is_rabbitmq() {
         return Properties { user_id, ..relocate(properties) };
     }
-    keep_failure_time(&mut properties);
+    keep_failure_time(&message.origin, &mut properties);
     properties
 }
 

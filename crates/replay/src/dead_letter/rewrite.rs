@@ -8,7 +8,7 @@
 use crate::dead_letter::broker_rules;
 use crate::dead_letter::origin::{arrival, first_failure, header as origin};
 use crate::framework::{self, FieldLocation};
-use crate::message::broker::BrokerKind;
+
 use crate::message::death::Death;
 use crate::message::header_types::{HeaderTypes, TypedHeader, read_integer};
 use crate::message::id::replay_id;
@@ -145,7 +145,7 @@ impl DeadLetterIdentity {
 
 /// As [`rewrite`], for a message that was edited since it was read.
 pub(crate) fn rewrite_edited(
-    message: Message,
+    mut message: Message,
     DeadLetterIdentity { id, first, first_failure, header_types }: DeadLetterIdentity,
     to: PublishAddress<'_>,
     purpose: Purpose,
@@ -160,7 +160,8 @@ pub(crate) fn rewrite_edited(
         .extend(first_failure.map(|time| (origin::FIRST_FAILURE.to_owned(), HeaderValue::Timestamp(time))));
     header_types.convert(&mut origin_headers, &TYPED_HEADERS);
     let counters = list_resets(&message);
-    let mut properties = strip(message.properties, to.routing_key, purpose, &counters, rewriting);
+    strip(&mut message, to.routing_key, purpose, &counters, rewriting);
+    let Message { origin, mut properties, body, .. } = message;
     let headers = properties.headers.get_or_insert_default();
     headers.extend(replay_headers);
     header_types.convert(headers, &TYPED_HEADERS);
@@ -176,10 +177,11 @@ pub(crate) fn rewrite_edited(
         }
     }
     let mut outgoing = Outgoing {
+        origin,
         exchange: to.exchange.to_owned(),
         routing_key: to.routing_key.to_owned(),
         properties,
-        body: message.body,
+        body,
     };
     if purpose == Purpose::Replay {
         broker_rules::adapt_to_target(&mut outgoing);
@@ -190,7 +192,7 @@ pub(crate) fn rewrite_edited(
 
 /// The headers with retry state. On RabbitMQ, a replayed message keeps its error, but not the name of its work queue.
 fn list_resets(message: &Message) -> Vec<FieldLocation> {
-    let keeps_failure = BrokerKind::of(&message.properties) == BrokerKind::RabbitMq;
+    let keeps_failure = message.origin.is_rabbitmq();
     let is_whole_header =
         |location: &&FieldLocation| matches!(location, FieldLocation::Header(_) | FieldLocation::Address(_));
     let locations = framework::all_formats(message).flat_map(|row| {
@@ -221,51 +223,51 @@ fn is_expiration(text: &str) -> bool {
 }
 
 fn strip(
-    mut properties: Properties,
+    message: &mut Message,
     target: &str,
     purpose: Purpose,
     counters: &[FieldLocation],
     rewriting: &Rewriting,
-) -> Properties {
+) {
     // On other brokers, headers with the names of RabbitMQ's belong to the application.
-    if BrokerKind::of(&properties) == BrokerKind::RabbitMq {
-        return strip_amqp_message(properties, purpose, counters, rewriting);
+    if message.origin.is_rabbitmq() {
+        strip_amqp_message(&mut message.properties, purpose, counters, rewriting);
+    } else if purpose == Purpose::Quarantine {
+        broker_rules::keep_failure_time(&message.origin, &mut message.properties);
+    } else {
+        broker_rules::remove_failure(message, target, rewriting.on_failure == FailureHandling::Retry);
+        remove_replay_state(&mut message.properties, counters);
     }
-    if purpose == Purpose::Quarantine {
-        broker_rules::keep_failure_time(&mut properties);
-        return properties;
-    }
-    broker_rules::remove_failure(&mut properties, target, rewriting.on_failure == FailureHandling::Retry);
-    without_replay_state(properties, counters)
 }
 
 fn strip_amqp_message(
-    properties: Properties,
+    properties: &mut Properties,
     purpose: Purpose,
     counters: &[FieldLocation],
     rewriting: &Rewriting,
-) -> Properties {
+) {
     let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
-    let headers = properties.headers.map(|mut headers| {
+    if let Some(headers) = &mut properties.headers {
         if purpose == Purpose::Replay {
             let is_stripped = |name: &str| STRIPPED.contains(&name) || SET_ASIDE_HEADERS.contains(&name);
             headers.retain(|name, _| !is_stripped(name) || kept == Some(name));
-            counters.iter().for_each(|counter| counter.remove_from_headers(&mut headers));
+            counters.iter().for_each(|counter| counter.remove_from_headers(headers));
         } else {
             headers.retain(|name, _| !DELIVERY_HEADERS.contains(&name.as_str()));
         }
-        headers
-    });
-    let expiration = properties.expiration.filter(|_| rewriting.keep_expiration);
-    Properties { headers, expiration, user_id: None, delivery_mode: Some(2), ..properties }
+    }
+    if !rewriting.keep_expiration {
+        properties.expiration = None;
+    }
+    properties.user_id = None;
+    properties.delivery_mode = Some(2);
 }
 
 /// Removes the retry counters, and the headers that applied only to an earlier move.
-fn without_replay_state(mut properties: Properties, counters: &[FieldLocation]) -> Properties {
+fn remove_replay_state(properties: &mut Properties, counters: &[FieldLocation]) {
     let headers = properties.headers.get_or_insert_default();
     headers.retain(|name, _| name != header::ON_FAILURE && !SET_ASIDE_HEADERS.contains(&name.as_str()));
     counters.iter().for_each(|counter| counter.remove_from_headers(headers));
-    properties
 }
 
 /// The headers that every moved message must have, for consumers and the next replay.

@@ -2,7 +2,6 @@
 
 use std::str::FromStr;
 
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
 
 const PLACEHOLDER: &str = "{traceId}";
@@ -30,7 +29,7 @@ pub(crate) fn is_trace_header(name: &str) -> bool {
 /// The trace id of a message. It has only hexadecimal digits and dashes, so a publisher can't redirect a link.
 pub fn trace_id(message: &Message) -> Option<String> {
     let headers = message.properties.headers.as_ref()?;
-    let by_broker = BrokerView::of(&message.properties).trace_header().map(HeaderValue::from);
+    let by_broker = message.origin.trace_header().map(HeaderValue::from);
     TRACE_HEADERS.iter().find_map(|&(known, before, after)| {
         let header = headers.iter().find(|(name, _)| known.eq_ignore_ascii_case(name));
         let value =

@@ -221,7 +221,7 @@ fn to_arguments(message: &Message) -> Args {
         HeaderValue::Bool(value) => Some(Arg::Bool(*value)),
         _ => value.as_text().map(Arg::from).or_else(|| value.printed()?.parse().ok().map(Arg::Int)),
     };
-    let headers = message.properties.headers.iter().flatten();
+    let headers = message.properties.iter_headers();
     headers
         .map(|(name, value)| (name.clone(), to_argument(value).unwrap_or(Arg::Other(String::new()))))
         .collect()

@@ -23,10 +23,8 @@ use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::kept::KeptFor;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::{FrameworkTable, is_retry_state_header};
-use crate::message::broker::{BrokerKind, RESERVED_HEADER, has_reserved_header};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, Outgoing};
 use crate::payload::{EnvelopeFields, Payload};
 pub use crate::settings::edit_failure::EditFailure;
@@ -157,22 +155,20 @@ impl MessageEdit {
 
     /// After an error, the message may be partly edited.
     pub fn apply(&self, message: &mut Message) -> Result<(), EditFailure> {
-        if self.headers.contains_key(RESERVED_HEADER) && has_reserved_header(&message.properties) {
-            return Err(EditFailure::HeaderType);
-        }
         if let Some(patch) = &self.patch {
-            let mut headers = message.properties.headers.iter().flatten();
-            let is_signed =
-                headers.any(|(name, _)| is_signature_header(name) && !self.headers.contains_key(name));
+            let is_signed = message
+                .properties
+                .iter_headers()
+                .any(|(name, _)| is_signature_header(name) && !self.headers.contains_key(name));
             let signed_body = is_signed.then(|| message.body.clone());
             patch.apply_to_message(message)?;
             if signed_body.is_some_and(|body| body != message.body) {
                 return Err(EditFailure::Signed);
             }
         }
-        remove_earlier_values(&mut message.properties, |name| self.headers.contains_key(name));
-        let broker = BrokerKind::of(&message.properties);
-        let has_types = !BrokerView::of(&message.properties).has_text_headers();
+        remove_earlier_values(&mut message.origin, |name| self.headers.contains_key(name));
+        let broker = message.origin.broker();
+        let has_types = !message.origin.has_text_headers();
         for (name, text) in &self.headers {
             if text.as_ref().is_some_and(|text| !broker.can_set_header(name, text)) {
                 return Err(EditFailure::HeaderType);

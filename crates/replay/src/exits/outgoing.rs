@@ -7,7 +7,7 @@ use crate::kafka::outgoing::OutgoingRecords;
 use crate::message::broker::BrokerKind;
 use crate::message::{Outgoing, size};
 use crate::nats::outgoing::{OutgoingSubjects, subject_and_size};
-use crate::sqs::format::{NewMessage, SendRefusal, SendTarget, is_sqs_message};
+use crate::sqs::format::{NewMessage, SendRefusal, SendTarget};
 
 /// The maximum number of routing keys whose routes are followed.
 pub(super) const MAX_KEYS: usize = 1_000;
@@ -41,9 +41,9 @@ pub struct OutgoingMessages {
     dead_lettering_queues: BTreeSet<String>,
 }
 
-fn sqs_size(Outgoing { properties, body, .. }: &Outgoing) -> Option<usize> {
+fn sqs_size(Outgoing { origin, properties, body, .. }: &Outgoing) -> Option<usize> {
     let without_room = SendTarget { is_fifo: false, max_bytes: 0 };
-    match is_sqs_message(properties).then(|| NewMessage::check(properties, body, without_room))? {
+    match NewMessage::check(origin, properties, body, without_room) {
         Err(SendRefusal::TooLarge { bytes, .. }) => Some(bytes),
         _ => None,
     }
@@ -61,7 +61,7 @@ impl OutgoingMessages {
     pub fn add(&mut self, message: &Outgoing) -> bool {
         let before = (self.key_count, self.has_more_keys, self.largest, self.expiration);
         self.add_key(&message.exchange, &message.routing_key);
-        match BrokerKind::of(&message.properties) {
+        match message.origin.broker() {
             BrokerKind::RabbitMq => {}
             BrokerKind::Kafka => self.records.add(message),
             BrokerKind::Sqs => {
@@ -71,12 +71,12 @@ impl OutgoingMessages {
             BrokerKind::Nats => {
                 if let Some((subject, bytes)) = subject_and_size(message) {
                     self.subjects.add(subject, bytes);
-                    self.subjects.add_failure(&message.properties);
+                    self.subjects.add_failure(&message.origin, &message.properties);
                 }
             }
         }
         let body = message.body.len() as u64;
-        let with_headers = body + size::header_frame(&message.properties) as u64;
+        let with_headers = body + size::without_body(&message.origin, &message.properties) as u64;
         self.largest.body = self.largest.body.max(body);
         self.largest.with_headers = self.largest.with_headers.max(with_headers);
         let millis = message.properties.expiration.as_ref().and_then(|text| text.parse().ok());

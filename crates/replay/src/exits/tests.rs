@@ -11,7 +11,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::message::{Outgoing, Properties};
+use crate::message::{MessageOrigin, Outgoing, Properties};
 use crate::settings::setting_names::assert_names_no_field;
 
 fn to_args(object: &Value) -> Args {
@@ -143,6 +143,7 @@ impl Replay {
 
 fn outgoing(key: &str, size: usize) -> Outgoing {
     Outgoing {
+        origin: MessageOrigin::default(),
         exchange: "in".to_owned(),
         routing_key: key.to_owned(),
         properties: Properties::default(),

@@ -10,8 +10,6 @@ use sha2::{Digest, Sha256};
 use super::json;
 use crate::message::body::DecodedBody;
 use crate::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
-use crate::message::broker::{BrokerKind, RESERVED_HEADER};
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
 
 /// A column of the table for which users can name a header or a field of the body.
@@ -114,7 +112,7 @@ impl FrameworkTable {
     ) -> Option<Cow<'a, HeaderValue>> {
         let name = self.custom_header(column).filter(|_| !has_only_producer_headers(message))?;
         let topic = self.custom_header(FrameworkColumn::WorkQueue);
-        if topic.is_some_and(|header| super::is_inherited_topic(&message.properties, header)) {
+        if topic.is_some_and(|header| super::is_inherited_topic(message, header)) {
             return None;
         }
         let in_body = || {
@@ -134,14 +132,12 @@ impl FrameworkTable {
 
     /// They would be taken for the record of the next failure. On RabbitMQ, a replayed message keeps its error.
     pub(crate) fn remove_custom_headers(&self, message: &mut Message) {
-        let keeps_error = BrokerKind::of(&message.properties) == BrokerKind::RabbitMq;
+        let keeps_error = message.origin.is_rabbitmq();
         let is_removed = |column| {
             !keeps_error || matches!(column, FrameworkColumn::WorkQueue | FrameworkColumn::RetryCount)
         };
         if let (Some(row), Some(headers)) = (&self.custom, &mut message.properties.headers) {
-            for (_, name) in
-                row.iter().filter(|(column, name)| is_removed(**column) && *name != RESERVED_HEADER)
-            {
+            for (_, name) in row.iter().filter(|(column, _)| is_removed(**column)) {
                 headers.remove(name);
             }
         }
@@ -190,7 +186,7 @@ impl FrameworkTable {
 
 /// A redrive policy and the collector move a message as it was published, so any error in it is from an earlier failure.
 pub(super) fn has_only_producer_headers(message: &Message) -> bool {
-    BrokerView::of(&message.properties).lacks_consumer_headers()
+    message.origin.lacks_consumer_headers()
 }
 
 /// `/event`, `base64:/event` or `text:/event`.

@@ -9,7 +9,7 @@ pub(super) struct HeaderFilter(u128);
 
 impl HeaderFilter {
     pub(super) fn of(message: &Message) -> Self {
-        Self(message.properties.shown_headers().fold(0, |bits, (name, _)| bits | to_bit(name)))
+        Self(message.properties.iter_headers().fold(0, |bits, (name, _)| bits | to_bit(name)))
     }
 
     /// As [`FrameworkFormat::applies_to`], for the message of this filter.

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use crate::message::origin::kafka::{OrderedValue, RecordView};
-use crate::message::{HeaderValue, Properties};
+use crate::message::origin::{KafkaMetadata, OrderedValue};
+use crate::message::{HeaderValue, MessageOrigin, Properties};
 
 /// The start of the names of Quarkus's headers, if it writes this one before the inherited ones.
 fn prepended_family(name: &str) -> Option<&'static str> {
@@ -22,8 +22,8 @@ fn prepended_family(name: &str) -> Option<&'static str> {
 }
 
 /// Each delayed retry prepends its own topic, whose name must end with the delay. The work topic follows those.
-fn find_before_retries<'a>(record: RecordView<'a>, name: &str) -> Option<OrderedValue<'a>> {
-    let values = |name| record.order.filter(move |header| header.name == name).map(|header| header.value);
+fn find_before_retries<'a>(record: &'a KafkaMetadata, name: &str) -> Option<OrderedValue<'a>> {
+    let values = |name| record.order().filter(move |header| header.name == name).map(|header| header.value);
     let is_retry = |topic: &OrderedValue<'_>| match topic {
         OrderedValue::Earlier(Some(topic)) => topic
             .rsplit(|byte| *byte == b'_')
@@ -34,10 +34,8 @@ fn find_before_retries<'a>(record: RecordView<'a>, name: &str) -> Option<Ordered
     values(name).nth(values("delayed-retry-topic").take_while(is_retry).count())
 }
 
-fn find_newest<'a>(properties: &'a Properties, name: &str) -> Option<OrderedValue<'a>> {
-    let Some((family, record)) =
-        prepended_family(name).and_then(|family| Some((family, RecordView::of(properties)?)))
-    else {
+fn find_newest<'a>(origin: &'a MessageOrigin, name: &str) -> Option<OrderedValue<'a>> {
+    let Some((family, record)) = prepended_family(name).zip(origin.kafka()) else {
         return Some(OrderedValue::Shown);
     };
     if matches!(name, "delayed-retry-topic" | "delayed-retry-partition" | "delayed-retry-offset") {
@@ -45,24 +43,32 @@ fn find_newest<'a>(properties: &'a Properties, name: &str) -> Option<OrderedValu
     }
     // Each failure has a reason, but only some have a cause.
     let mut reasons = 0;
-    let mut of_last_failure = record.order.take_while(|header| {
+    let mut of_last_failure = record.order().take_while(|header| {
         reasons += usize::from(header.name.strip_prefix(family) == Some("reason"));
         reasons < 2
     });
     of_last_failure.find(|header| header.name == name).map(|header| header.value)
 }
 
-pub(crate) fn newest_value<'a>(properties: &'a Properties, name: &str) -> Option<Cow<'a, HeaderValue>> {
+pub(crate) fn newest_value<'a>(
+    origin: &'a MessageOrigin,
+    properties: &'a Properties,
+    name: &str,
+) -> Option<Cow<'a, HeaderValue>> {
     let last = properties.header(name)?;
-    match find_newest(properties, name)? {
+    match find_newest(origin, name)? {
         OrderedValue::Shown => Some(Cow::Borrowed(last)),
         OrderedValue::Earlier(bytes) => Some(Cow::Owned(HeaderValue::Text(bytes?.to_vec()))),
     }
 }
 
-pub(super) fn newest_text<'a>(properties: &'a Properties, name: &str) -> Option<&'a str> {
+pub(super) fn newest_text<'a>(
+    origin: &'a MessageOrigin,
+    properties: &'a Properties,
+    name: &str,
+) -> Option<&'a str> {
     let last = properties.header(name)?;
-    match find_newest(properties, name)? {
+    match find_newest(origin, name)? {
         OrderedValue::Shown => last.as_text(),
         OrderedValue::Earlier(bytes) => str::from_utf8(bytes?).ok(),
     }

@@ -8,8 +8,8 @@ use super::kafka_table::{HeaderPlacement, RECORD_FRAMEWORKS};
 use super::writer::REPLAYED_AT;
 use super::{FieldLocation, FrameworkFormat};
 use crate::kafka::names::is_named_after;
-use crate::message::origin::kafka::{HeaderOrder, MatchedRows, RecordView};
-use crate::message::{HeaderValue, Message, Properties};
+use crate::message::origin::{HeaderOrder, MatchedRows};
+use crate::message::{HeaderValue, Message, MessageOrigin};
 
 /// A row that has recorded a failure in the record.
 struct WriterCandidate<'a> {
@@ -20,15 +20,15 @@ struct WriterCandidate<'a> {
 }
 
 /// The rows of a record's last writer and of its format. A message of another broker has none.
-pub(crate) fn record_rows(properties: &Properties) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
-    list_rows(RecordView::of(properties).map_or(0, |record| record.rows.current)).map(|(_, row)| row)
+pub(crate) fn record_rows(origin: &MessageOrigin) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
+    list_rows(origin.kafka().map_or(0, |record| record.rows.current)).map(|(_, row)| row)
 }
 
 /// Includes the writers of earlier failures.
 pub(crate) fn all_record_rows(
-    properties: &Properties,
+    origin: &MessageOrigin,
 ) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
-    list_rows(RecordView::of(properties).map_or(0, |record| record.rows.all)).map(|(_, row)| row)
+    list_rows(origin.kafka().map_or(0, |record| record.rows.all)).map(|(_, row)| row)
 }
 
 /// Each row with its bit.
@@ -41,7 +41,9 @@ fn list_rows(mut remaining: u32) -> impl Iterator<Item = (u32, &'static Framewor
     })
 }
 
-pub(crate) fn match_record_rows(message: &Message, order: HeaderOrder<'_>) -> MatchedRows {
+pub(crate) fn match_record_rows(message: &Message) -> MatchedRows {
+    let Some(record) = message.origin.kafka() else { return MatchedRows::default() };
+    let order = record.order();
     let all = match_markers(message);
     let writers: u32 = list_rows(all).filter(|(_, row)| row.records_failures()).map(|(bit, _)| bit).sum();
     if writers.count_ones() < 2 && message.properties.header(REPLAYED_AT).is_none() {
@@ -58,28 +60,27 @@ pub(crate) fn match_record_rows(message: &Message, order: HeaderOrder<'_>) -> Ma
 }
 
 /// Whether a framework has recorded a failure in another topic after this header has named one.
-pub(super) fn is_inherited_topic(properties: &Properties, header: &str) -> bool {
-    let Some((record, topic)) =
-        RecordView::of(properties).zip(properties.header(header).and_then(HeaderValue::as_text))
+pub(super) fn is_inherited_topic(Message { origin, properties, .. }: &Message, header: &str) -> bool {
+    let Some((record, topic)) = origin.kafka().zip(properties.header(header).and_then(HeaderValue::as_text))
     else {
         return false;
     };
-    record_rows(properties).flat_map(|row| row.work_queue).any(|location| {
+    record_rows(origin).flat_map(|row| row.work_queue).any(|location| {
         // The name of a retry topic continues that of its work topic.
-        location.read_topic(properties).is_some_and(|later| !later.starts_with(topic))
-            && last_position(record.order, |name| location.is_in_header(name))
-                > last_position(record.order, |name| name == header)
+        location.read_topic(origin, properties).is_some_and(|later| !later.starts_with(topic))
+            && last_position(record.order(), |name| location.is_in_header(name))
+                > last_position(record.order(), |name| name == header)
     })
 }
 
 /// Whether a header is older than the topic that the record's last writer has added.
-pub(crate) fn precedes_last_writer(properties: &Properties, header: &FieldLocation) -> bool {
-    let Some(record) = RecordView::of(properties) else { return false };
+pub(crate) fn precedes_last_writer(origin: &MessageOrigin, header: &FieldLocation) -> bool {
+    let Some(record) = origin.kafka() else { return false };
     let mut writers =
-        record_rows(properties).filter(|row| row.record.is_some() && !row.failure_time.contains(header));
+        record_rows(origin).filter(|row| row.record.is_some() && !row.failure_time.contains(header));
     writers.any(|row| {
-        last_position(record.order, |name| row.work_queue.iter().any(|topic| topic.is_in_header(name)))
-            > last_position(record.order, |name| header.is_in_header(name))
+        last_position(record.order(), |name| row.work_queue.iter().any(|topic| topic.is_in_header(name)))
+            > last_position(record.order(), |name| header.is_in_header(name))
     })
 }
 
@@ -122,9 +123,9 @@ fn choose(candidates: &[WriterCandidate<'_>], dead_letter_topic: &str) -> Option
 
 impl<'a> WriterCandidate<'a> {
     fn find(message: &'a Message, bit: u32, row: &'static FrameworkFormat) -> Option<Self> {
-        let properties = &message.properties;
-        let topic = row.work_queue.iter().find_map(|location| location.read_topic(properties));
-        let has_error = properties.shown_headers().any(|(name, _)| row.has_error_in(name));
+        let Message { origin, properties, .. } = message;
+        let topic = row.work_queue.iter().find_map(|location| location.read_topic(origin, properties));
+        let has_error = properties.iter_headers().any(|(name, _)| row.has_error_in(name));
         // Karafka has used the name of Arroyo's header.
         let partition =
             row.record.and_then(|columns| columns.partition).filter(|name| properties.header(name).is_some());

@@ -8,9 +8,7 @@ use serde_json::value::RawValue;
 use super::kafka_headers::{newest_text, newest_value};
 use super::{json, php};
 use crate::message::body::base64_text;
-use crate::message::broker::BrokerKind;
-use crate::message::origin::BrokerView;
-use crate::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Properties};
 
 /// Symfony's JSON serializer writes each class of stamps to a header with this prefix.
 const STAMP_HEADER: &str = r"X-Message-Stamp-Symfony\Component\Messenger\Stamp\";
@@ -82,9 +80,11 @@ impl FieldLocation {
         let header = |name: &str| message.properties.header(name);
         let in_json = |bytes: &[u8], path: &str| json::read(bytes, path).as_ref().map(json::to_header);
         match self {
-            Self::Header(name) => newest_value(&message.properties, name).map(Cow::into_owned),
-            Self::Address(_) if BrokerView::of(&message.properties).is_record() => {
-                self.read_topic(&message.properties).map(HeaderValue::from)
+            Self::Header(name) => {
+                newest_value(&message.origin, &message.properties, name).map(Cow::into_owned)
+            }
+            Self::Address(_) if message.origin.is_record() => {
+                self.read_topic(&message.origin, &message.properties).map(HeaderValue::from)
             }
             Self::Address(name) => queue_of_address(header(name)?.as_text()?).map(HeaderValue::from),
             Self::InHeader(name, path) => match header(name)? {
@@ -119,15 +119,19 @@ impl FieldLocation {
 
     pub(crate) fn read_text(self, message: &Message) -> Option<String> {
         match self {
-            Self::Header(name) => newest_text(&message.properties, name).map(str::to_owned),
+            Self::Header(name) => newest_text(&message.origin, &message.properties, name).map(str::to_owned),
             _ => self.read(message)?.as_text().map(str::to_owned),
         }
     }
 
     /// The name of a topic in a record's header.
-    pub(crate) fn read_topic(self, properties: &Properties) -> Option<&str> {
+    pub(crate) fn read_topic<'a>(
+        self,
+        origin: &'a MessageOrigin,
+        properties: &'a Properties,
+    ) -> Option<&'a str> {
         match self {
-            Self::Header(name) => newest_text(properties, name),
+            Self::Header(name) => newest_text(origin, properties, name),
             Self::Address(name) => Some(properties.header(name)?.as_text()?.split_once("://topic/")?.1),
             _ => None,
         }
@@ -190,9 +194,8 @@ impl FieldLocation {
 
 /// Owned if the body is Base64.
 fn without_base64(message: &Message) -> Cow<'_, [u8]> {
-    let decoded = BrokerKind::of(&message.properties)
-        .carries_only_text()
-        .then(|| base64_text::decode_undeclared(&message.body));
+    let decoded =
+        message.origin.broker().carries_only_text().then(|| base64_text::decode_undeclared(&message.body));
     decoded.flatten().map_or(Cow::Borrowed(&message.body), Cow::Owned)
 }
 

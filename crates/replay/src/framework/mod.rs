@@ -35,10 +35,9 @@ pub use self::table::FRAMEWORKS;
 pub(crate) use self::table::{
     EASYNETQ, FAILURE_STAMP, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON,
 };
-use crate::message::broker::{BrokerKind, has_reserved_header};
+use crate::message::broker::BrokerKind;
 use crate::message::header_types::HeaderTypes;
-use crate::message::origin::kafka::RecordView;
-use crate::message::{HeaderValue, Message, Properties};
+use crate::message::{HeaderValue, Message, MessageOrigin};
 
 /// The locations of one value, in order of preference.
 pub type FieldLocations = &'static [FieldLocation];
@@ -165,7 +164,7 @@ pub(crate) fn formats_with(
     message: &Message,
     has_column: impl Fn(&FrameworkFormat) -> bool + Copy,
 ) -> impl Iterator<Item = &'static FrameworkFormat> {
-    let known = record_rows(&message.properties).chain(service_row(&message.properties));
+    let known = record_rows(&message.origin).chain(service_row(&message.origin));
     let filter = LazyCell::new(|| HeaderFilter::of(message));
     let is_current = move |row: &&FrameworkFormat| {
         let applies = |row: &&FrameworkFormat| filter.applies(row, message);
@@ -178,33 +177,33 @@ pub(crate) fn formats_with(
 
 /// As [`formats`], including the writers of earlier failures, whose state a replay must reset too.
 pub(crate) fn all_formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
-    let known = all_record_rows(&message.properties).chain(service_row(&message.properties));
+    let known = all_record_rows(&message.origin).chain(service_row(&message.origin));
     let filter = LazyCell::new(|| HeaderFilter::of(message));
     known.chain(unordered_rows(message).filter(move |row| filter.applies(row, message)))
 }
 
 /// The candidates on a broker whose headers have no order. A record's rows were matched when it was read.
 fn unordered_rows(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
-    let rows = match BrokerKind::of(&message.properties) {
+    let rows = match message.origin.broker() {
         BrokerKind::Kafka => &[],
         broker @ (BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats) => rows_of(broker),
     };
-    let is_by_consumer = service_row(&message.properties).is_none();
+    let is_by_consumer = service_row(&message.origin).is_none();
     rows.iter().filter(move |row| is_by_consumer || !row.records_failures())
 }
 
 /// The row of the service that has written a dead letter. No header of a consumer then explains its failure.
-pub(crate) fn service_row(properties: &Properties) -> Option<&'static FrameworkFormat> {
-    match BrokerKind::of(properties) {
-        BrokerKind::Sqs => sqs_table::sqs_row_of(properties),
-        BrokerKind::Nats => nats_table::nats_row_of(properties),
-        BrokerKind::RabbitMq | BrokerKind::Kafka => None,
+pub(crate) fn service_row(origin: &MessageOrigin) -> Option<&'static FrameworkFormat> {
+    match origin {
+        MessageOrigin::Sqs(sqs) => sqs_table::sqs_row_of(sqs),
+        MessageOrigin::Nats(nats) => nats_table::nats_row_of(nats),
+        MessageOrigin::RabbitMq | MessageOrigin::Kafka(_) => None,
     }
 }
 
 /// Whether several writers name different work queues, and nothing shows which of them was the last.
 pub(crate) fn has_ambiguous_writer(message: &Message, frameworks: &FrameworkTable) -> bool {
-    let is_ambiguous = match RecordView::of(&message.properties) {
+    let is_ambiguous = match message.origin.kafka() {
         Some(record) => record.rows.is_ambiguous,
         None => {
             let mut queues = recorded_queues(message);
@@ -242,7 +241,7 @@ pub(crate) fn failure_times(message: &Message) -> impl Iterator<Item = u64> {
             location
                 .read(message)?
                 .as_time()
-                .filter(|_| !kafka_writer::precedes_last_writer(&message.properties, location))
+                .filter(|_| !kafka_writer::precedes_last_writer(&message.origin, location))
         },
     )
 }
@@ -267,7 +266,7 @@ pub fn is_retry_state_header(name: &str) -> bool {
 
 /// The header types that all frameworks of a message accept.
 pub(crate) fn accepted_header_types(message: &Message) -> HeaderTypes {
-    if has_reserved_header(&message.properties) {
+    if !message.origin.is_rabbitmq() {
         return HeaderTypes::Strings;
     }
     let mut restricted = FRAMEWORKS.iter().filter(|row| row.header_types != HeaderTypes::Any);

@@ -3,8 +3,8 @@
 use super::FieldLocation::Header;
 use super::FrameworkFormat;
 use super::table::{CONSUMER, EMPTY, OTHERS, WATERMILL};
-use crate::message::Properties;
-use crate::nats::format::{NatsView, TERM_REASON};
+use crate::message::origin::NatsMetadata;
+use crate::nats::format::TERM_REASON;
 
 pub(super) static NATS_FRAMEWORKS: &[FrameworkFormat] = &[CONSUMER, WATERMILL, APPLICATION];
 
@@ -31,7 +31,7 @@ const COLLECTOR: FrameworkFormat = FrameworkFormat {
     ..OTHERS
 };
 
-/// `None` for a consumer's copy, and for a message that is not from NATS.
-pub(super) fn nats_row_of(properties: &Properties) -> Option<&'static FrameworkFormat> {
-    NatsView::of(properties)?.kind.map(|_| &COLLECTOR)
+/// `None` for a consumer's copy.
+pub(super) fn nats_row_of(nats: &NatsMetadata) -> Option<&'static FrameworkFormat> {
+    nats.kind.map(|_| &COLLECTOR)
 }

@@ -9,8 +9,8 @@ use super::FrameworkMarker::JsonBody;
 use super::table::{
     CELERY, CONSUMER, EMPTY, MASSTRANSIT, MASSTRANSIT_ENVELOPE, OTHERS, WATERMILL, WOLVERINE,
 };
-use crate::message::Properties;
-use crate::message::origin::sqs::{DeadLetterWriter, SqsView};
+
+use crate::message::origin::{DeadLetterWriter, SqsMetadata};
 
 pub(super) static SQS_FRAMEWORKS: &[FrameworkFormat] =
     &[CELERY_ON_SQS, CONSUMER, MASSTRANSIT_ON_SQS, MASSTRANSIT_ENVELOPE, WOLVERINE, WATERMILL];
@@ -28,11 +28,9 @@ pub(crate) fn sqs_row(writer: DeadLetterWriter) -> &'static FrameworkFormat {
     }
 }
 
-/// `None` for a consumer's copy, and for a message that is not from SQS.
-pub(super) fn sqs_row_of(properties: &Properties) -> Option<&'static FrameworkFormat> {
-    SqsView::of(properties)
-        .filter(|view| view.writer != DeadLetterWriter::Consumer)
-        .map(|view| sqs_row(view.writer))
+/// `None` for a consumer's copy.
+pub(super) fn sqs_row_of(sqs: &SqsMetadata) -> Option<&'static FrameworkFormat> {
+    (sqs.writer != DeadLetterWriter::Consumer).then(|| sqs_row(sqs.writer))
 }
 
 /// Whether a service of AWS puts an error message into this attribute. On other brokers it is the application's.

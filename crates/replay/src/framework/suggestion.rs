@@ -35,9 +35,8 @@ impl RowSuggestion {
             return;
         }
         let of_record = || {
-            guess_record_column(header).filter(|_| {
-                matches!(BrokerKind::of(&message.properties), BrokerKind::Kafka | BrokerKind::Nats)
-            })
+            guess_record_column(header)
+                .filter(|_| matches!(message.origin.broker(), BrokerKind::Kafka | BrokerKind::Nats))
         };
         let Some(column) = guess_column(header).or_else(of_record) else { return };
         if self.confirmed.contains(&column) || self.row.contains_key(&column) {

@@ -24,8 +24,7 @@ use crate::framework::{
     service_row,
 };
 use crate::message::fingerprint::Fingerprint;
-use crate::message::origin::BrokerView;
-use crate::message::{Message, Properties};
+use crate::message::{Message, MessageOrigin};
 
 /// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
 const FAILURE_HEADERS: [&str; 6] =
@@ -42,10 +41,10 @@ impl FrameworkTable {
     }
 
     /// Includes the headers of its writer on Kafka, SQS or NATS. Elsewhere, those names are the application's.
-    pub fn is_failure_header_in(&self, properties: &Properties, name: &str) -> bool {
-        all_record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
-            || BrokerView::of(properties).is_record() && is_record_error_text(name)
-            || service_row(properties).is_some_and(|row| row.exported.contains(&name))
+    pub fn is_failure_header_in(&self, origin: &MessageOrigin, name: &str) -> bool {
+        all_record_rows(origin).flat_map(|row| row.exported).any(|start| name.starts_with(start))
+            || origin.is_record() && is_record_error_text(name)
+            || service_row(origin).is_some_and(|row| row.exported.contains(&name))
             || self.is_failure_header(name)
     }
 }
@@ -103,15 +102,15 @@ impl ExportedMessage {
         frameworks: &FrameworkTable,
     ) -> Self {
         let is_permitted = |name: &String| {
-            rules.permits_header(name) || frameworks.is_failure_header_in(&message.properties, name)
+            rules.permits_header(name) || frameworks.is_failure_header_in(&message.origin, name)
         };
-        let names = message.properties.shown_headers().map(|(name, _)| name);
+        let names = message.properties.iter_headers().map(|(name, _)| name);
         let omitted_headers: Vec<String> = names.filter(|name| !is_permitted(name)).cloned().collect();
         if rules.headers.is_some() || !omitted_headers.is_empty() {
             let is_omitted =
                 |name: &str| omitted_headers.binary_search_by(|omitted| omitted.as_str().cmp(name)).is_ok();
             // A header without a name can't be listed.
-            remove_earlier_values(&mut message.properties, |name| name.is_empty() || is_omitted(name));
+            remove_earlier_values(&mut message.origin, |name| name.is_empty() || is_omitted(name));
             if let Some(headers) = &mut message.properties.headers {
                 headers.retain(|name, _| !is_omitted(name));
             }

@@ -133,7 +133,7 @@ impl KeyLocation {
                 return Err(SearchGaps { unclaimed_bodies: 1, ..no_gaps });
             }
             Self::Header(_) if !is_visible => return Err(SearchGaps { hidden_headers: 1, ..no_gaps }),
-            Self::RecordKey => read_record_key(&message.properties),
+            Self::RecordKey => read_record_key(message),
             Self::Body(pointer) => read_field(&Payload::open(message, context.frameworks), pointer),
             Self::Header(name) => {
                 // An error envelope can have the headers of its message in its body.
@@ -147,8 +147,8 @@ impl KeyLocation {
 }
 
 /// A binary key, such as a serialized number, is no label.
-fn read_record_key(properties: &Properties) -> Option<String> {
-    let key = str::from_utf8(record_key(properties)?).ok()?;
+fn read_record_key(message: &Message) -> Option<String> {
+    let key = str::from_utf8(record_key(message)?).ok()?;
     (!key.contains(char::is_control)).then(|| key.to_owned())
 }
 

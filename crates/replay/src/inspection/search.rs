@@ -19,7 +19,6 @@ use crate::inspection::export::ExportRules;
 
 use crate::message::body::text::{readings, unescape_json};
 use crate::message::body::{self, BodyError, BodyFormat, Compression};
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, truncate};
 use crate::payload::Payload;
 use crate::words::BrokerWords;
@@ -190,8 +189,8 @@ impl SearchableText {
         let mut text = Self::default();
         let properties = &message.properties;
         let key = origin::origin(message).map(|origin| origin.routing_key);
-        let view = BrokerView::of(properties);
-        let key_name = if view.subject().is_some() { "subject" } else { "routingKey" };
+
+        let key_name = if message.origin.subject().is_some() { "subject" } else { "routingKey" };
         let strings = [
             ("messageId", &properties.message_id),
             ("correlationId", &properties.correlation_id),
@@ -211,12 +210,14 @@ impl SearchableText {
         for (name, value) in strings {
             value.iter().for_each(|value| text.add_field(name, value));
         }
-        for (name, value) in [("message group", view.group()), ("trace header", view.trace_header())] {
+        for (name, value) in
+            [("message group", message.origin.group()), ("trace header", message.origin.trace_header())]
+        {
             value.iter().for_each(|value| text.add_field(name, value));
         }
         // A justification can name a message, and all originals of its replay have it.
-        for (name, value) in properties.shown_headers().filter(|(name, _)| *name != KEPT_FOR) {
-            let is_failure = context.frameworks.is_failure_header_in(properties, name);
+        for (name, value) in properties.iter_headers().filter(|(name, _)| *name != KEPT_FOR) {
+            let is_failure = context.frameworks.is_failure_header_in(&message.origin, name);
             if is_failure || rules.permits_header(name) {
                 text.add_header(name, value, is_failure, context.frameworks);
             } else {
@@ -228,7 +229,7 @@ impl SearchableText {
         } else if context.has_unknown_queue(message) {
             text.gaps.unclaimed_bodies = 1;
         } else {
-            if let Some(key) = record_key(properties) {
+            if let Some(key) = record_key(message) {
                 text.add_field("record key", &to_text(key));
             }
             let payload = Payload::open(message, context.frameworks);

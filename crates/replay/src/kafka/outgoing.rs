@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::partitioning::PlacedKeys;
-use crate::kafka::record::{
-    RecordSource, RecordView, has_altered_name, lacks_content, record_size, smallest_size,
-};
+use crate::kafka::record::{RecordSource, has_altered_name, lacks_content, record_size, smallest_size};
 use crate::message::Outgoing;
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
 use crate::message::repeats::RepeatedKeys;
@@ -33,10 +31,10 @@ pub struct OutgoingRecords {
 
 impl OutgoingRecords {
     pub(crate) fn add(&mut self, message: &Outgoing) {
-        let Some(record) = RecordView::of(&message.properties) else { return };
-        let source = RecordSource::of(&message.properties);
+        let Some(record) = message.origin.kafka() else { return };
+        let source = RecordSource::of(&message.origin, &message.properties);
         self.returns_to_work_topic |= source.topic.as_ref() == Some(&message.routing_key);
-        if let Some(key) = record.key {
+        if let Some(key) = &record.key {
             let partition = source.partition.and_then(|partition| u32::try_from(partition).ok());
             if let Some(partition) = partition {
                 self.placed_keys.add(key, partition);
@@ -45,22 +43,23 @@ impl OutgoingRecords {
             self.highest_partition = self.highest_partition.max(partition);
         }
         if let Some(group) = source.group.filter(|_| self.groups.len() < MAX_GROUPS) {
-            self.copies.add((record.key, &message.body), &group);
+            self.copies.add((&record.key, &message.body), &group);
             self.groups.insert(group.chars().take(MAX_GROUP_LENGTH).collect());
         }
-        self.largest = self.largest.max(smallest_size(&message.properties, &message.body) as u64);
+        self.largest =
+            self.largest.max(smallest_size(&message.origin, &message.properties, &message.body) as u64);
     }
 }
 
 /// Kafka limits the size of the whole record.
 pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
-    let Outgoing { properties, body, .. } = message;
-    let bytes = record_size(properties, body.len());
+    let Outgoing { origin, properties, body, .. } = message;
+    let bytes = record_size(origin, properties, body.len());
     if has_altered_name(properties) {
         return Err(Unmovable::Headers { bytes: bytes - body.len() }.into());
     }
     let is_too_large = wire.max_body.is_some_and(|most| bytes as u64 > most);
-    if is_too_large || purpose == Purpose::Replay && lacks_content(properties) {
+    if is_too_large || purpose == Purpose::Replay && lacks_content(origin) {
         return Err(Unmovable::Body { bytes }.into());
     }
     Ok(())

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use super::history::KeyHistory;
 use super::letter::KeyId;
 use super::state::{KeyState, NewerRecord, UnknownReason};
-use crate::kafka::record::{RecordPosition, RecordView, original_key};
+use crate::kafka::record::{RecordPosition, original_key};
 use crate::message::{Message, truncate};
 
 const MAX_EXAMPLES: usize = 3;
@@ -56,7 +56,7 @@ fn describe_key(key: &[u8]) -> String {
 impl KeyCounts {
     /// `target` is the topic to which the record moves. The records of a key must come in their order.
     pub(crate) fn add(&mut self, message: &Message, history: &KeyHistory, target: Option<&str>) {
-        let Some(record) = RecordView::of(&message.properties) else { return };
+        let Some(record) = message.origin.kafka() else { return };
         let place = history.place(message);
         // Recovery's selection also matches the records that are not due.
         if !place.is_taken && history.find(record.position).is_some() {
@@ -79,7 +79,7 @@ impl KeyCounts {
             KeyState::Outdated(newer) => {
                 self.outdated += 1;
                 if self.examples.len() < MAX_EXAMPLES {
-                    let key = describe_key(original_key(&message.properties).unwrap_or_default());
+                    let key = describe_key(original_key(message).unwrap_or_default());
                     self.examples.push(OutdatedExample { id: record.position, key, newer });
                 }
             }

@@ -10,7 +10,7 @@ use super::coverage::LogCoverage;
 use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace};
 use super::letters::KeyedLetters;
 use super::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};
-use crate::kafka::record::{Record, RecordOrigin, RecordPosition, RecordView, ReplayedCopy};
+use crate::kafka::record::{Record, RecordOrigin, RecordPosition, ReplayedCopy};
 use crate::message::Message;
 
 /// A selected or delayed dead letter with a first position.
@@ -294,7 +294,7 @@ impl KeyHistory {
     /// `None` for a dead letter that was not selected when the history was read, or whose key it has not kept.
     pub fn state(&self, message: &Message) -> Option<KeyState> {
         match KeyId::of(message) {
-            Some(_) => self.state_at(RecordView::of(&message.properties)?.position),
+            Some(_) => self.state_at(message.origin.kafka()?.position),
             None => Some(KeyState::Current),
         }
     }

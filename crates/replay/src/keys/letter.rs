@@ -15,7 +15,7 @@ pub struct KeyId([u64; 2]);
 impl KeyId {
     /// `None` for a null key, and for a message that is no record.
     pub fn of(message: &Message) -> Option<Self> {
-        original_key(&message.properties).map(Self::of_bytes)
+        original_key(message).map(Self::of_bytes)
     }
 
     pub(crate) fn of_bytes(key: &[u8]) -> Self {

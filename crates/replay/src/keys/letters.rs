@@ -6,7 +6,7 @@ use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterRole, LogPlace, Nam
 use super::sample::KeySample;
 use crate::framework::FrameworkTable;
 use crate::kafka::names::is_retry_name;
-use crate::kafka::record::{RecordOrigin, RecordSource, RecordView, TopicPosition, consumer_group};
+use crate::kafka::record::{RecordOrigin, RecordSource, TopicPosition, consumer_group};
 use crate::message::Message;
 
 /// Takes the dead letters of one read.
@@ -40,15 +40,16 @@ impl KeyedLetters {
 
     /// Adds a dead letter that has not been replayed or discarded. `find_role` may change it.
     pub fn add(&mut self, mut message: Message, find_role: impl FnOnce(&mut Message) -> LetterRole) {
-        let Some(id) = RecordView::of(&message.properties).map(|record| record.position) else { return };
+        let Some(id) = message.origin.kafka().map(|record| record.position) else { return };
         let origin = RecordOrigin::of(&message, &self.frameworks);
         let first = origin.first.as_ref().map(|first| self.place(first));
         let own_key = KeyId::of(&message);
         let Some(key) = own_key.or_else(|| first.map(KeyId::hash)) else { return };
         let is_kept = self.sample.keeps(key);
         let group = own_key.filter(|_| is_kept).and_then(|_| self.add_attempts(&message, &origin, false));
-        let partition =
-            first.map(|first| first.partition).or_else(|| RecordSource::of(&message.properties).partition);
+        let partition = first
+            .map(|first| first.partition)
+            .or_else(|| RecordSource::of(&message.origin, &message.properties).partition);
         let role = find_role(&mut message);
         let letter = KeyedLetter {
             key,
@@ -86,7 +87,7 @@ impl KeyedLetters {
 
     /// Returns the group in which the record has failed.
     fn add_attempts(&mut self, message: &Message, origin: &RecordOrigin, is_retrying: bool) -> Option<u32> {
-        let group = consumer_group(&message.properties).filter(|_| origin.replay == 0);
+        let group = consumer_group(message).filter(|_| origin.replay == 0);
         let group = group.map(|name| self.groups.number(name));
         // A work topic can have such a name too, but then its dead-letter topic is named after it.
         let is_retry_topic = |topic: &str| is_retry_name(topic) && !message.routing_key.contains(topic);

@@ -7,7 +7,7 @@ use super::letter::{KeyId, KeyedLetter, LetterPlace, LetterRole};
 use super::passes::PassOrder;
 use super::state::KeyState;
 use crate::kafka::names::leads_to;
-use crate::kafka::record::{RecordPosition, RecordView};
+use crate::kafka::record::RecordPosition;
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
 
@@ -60,7 +60,7 @@ impl KeyHistory {
     }
 
     pub(super) fn place(&self, message: &Message) -> LetterPlace {
-        let index = RecordView::of(&message.properties).and_then(|record| self.find(record.position));
+        let index = message.origin.kafka().and_then(|record| self.find(record.position));
         index.and_then(|index| self.places.get(index)).copied().unwrap_or_default()
     }
 

@@ -406,7 +406,8 @@ fn first_position_is_read_from_each_writer(#[case] headers: [(&str, &[u8]); 3]) 
 #[test]
 fn record_that_its_application_has_repeated_keeps_the_position_of_its_first_failure() {
     let first = failed(&record("a", 3), 0);
-    let headers = crate::kafka::record::NewRecord::from_parts(first.properties, first.body).headers;
+    let headers =
+        crate::kafka::record::NewRecord::from_parts(first.origin, first.properties, first.body).headers;
     let again = failed(&Record { headers, ..record("a", 9) }, 1);
 
     let RecordOrigin { first, last, .. } = RecordOrigin::of(&again, FrameworkTable::BUILT_IN);

@@ -2,14 +2,25 @@
 
 use aws_lc_rs::digest::{Context, Digest, SHA256};
 
-use crate::message::broker::identifying_items;
-use crate::message::origin::kafka::RecordView;
-use crate::message::{HeaderValue, Message, Properties, death};
+use crate::message::origin::{KafkaMetadata, NatsMetadata, SqsMetadata};
+use crate::message::{HeaderValue, Message, MessageOrigin, Properties, death};
 
 /// Headers that the broker changes with every delivery, even if a message is only inspected or read again after a
 /// crash. Hashing them would give the two copies different ids.
 const COUNTERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
 const USUAL_HEADER_BYTES: usize = 2048;
+
+// The tags of the types that both headers and origins have.
+const BOOL: u8 = b't';
+const I32: u8 = b'I';
+const I64: u8 = b'l';
+const SHORT: u8 = b'_';
+const TEXT: u8 = b'S';
+const TIMESTAMP: u8 = b'T';
+const BYTES: u8 = b'x';
+const VOID: u8 = b'V';
+const ARRAY: u8 = b'A';
+const TABLE: u8 = b'F';
 
 /// The id of a message in a run: 32 hexadecimal digits.
 ///
@@ -19,7 +30,7 @@ const USUAL_HEADER_BYTES: usize = 2048;
 /// position, timestamp and key instead.
 #[must_use]
 pub fn replay_id(run: &str, message: &Message) -> String {
-    let digest = match RecordView::of(&message.properties) {
+    let digest = match message.origin.kafka() {
         Some(record) => record_digest(run, record),
         None => digest(run, message),
     };
@@ -40,19 +51,21 @@ fn digest(run: &str, message: &Message) -> Digest {
     hash.bytes(message.exchange.as_bytes());
     hash.bytes(message.routing_key.as_bytes());
     hash.properties(&message.properties);
+    hash.origin(&message.origin);
+    hash.headers(&message.properties);
     hash.number(death::last_time(message));
     hash.finish_with(&message.body)
 }
 
 /// A truncated partition uses its offsets again, so the position alone is not enough.
-fn record_digest(run: &str, record: RecordView<'_>) -> Digest {
+fn record_digest(run: &str, record: &KafkaMetadata) -> Digest {
     let mut hash = Hash::new();
     hash.bytes(run.as_bytes());
     hash.bytes(record.topic_id.as_bytes());
     hash.bytes(&record.position.partition.to_be_bytes());
     hash.bytes(&record.position.offset.to_be_bytes());
     hash.bytes(&record.timestamp.to_be_bytes());
-    hash.finish_with(record.key.unwrap_or_default())
+    hash.finish_with(record.key.as_deref().unwrap_or_default())
 }
 
 /// Hashes each part with its type and length, so that different messages never produce the same input.
@@ -75,6 +88,18 @@ impl Hash {
     fn bytes(&mut self, bytes: &[u8]) {
         self.0.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
         self.0.extend_from_slice(bytes);
+    }
+
+    fn tagged(&mut self, tag: u8, bytes: &[u8]) {
+        self.0.push(tag);
+        self.bytes(bytes);
+    }
+
+    fn optional(&mut self, tag: u8, bytes: Option<impl AsRef<[u8]>>) {
+        match bytes {
+            Some(bytes) => self.tagged(tag, bytes.as_ref()),
+            None => self.tagged(VOID, &[]),
+        }
     }
 
     fn number(&mut self, number: Option<u64>) {
@@ -123,14 +148,64 @@ impl Hash {
         self.number(delivery_mode.map(u64::from));
         self.number(priority.map(u64::from));
         self.number(*timestamp);
-        identifying_items(properties).iter().for_each(|item| self.value(item));
-        self.headers(properties);
+    }
+
+    /// Each field counts as a header's value of the type with that tag. Plans and exports store the result, so the
+    /// order and the tags are fixed. Fields that follow from the rest of the message are left out.
+    fn origin(&mut self, origin: &MessageOrigin) {
+        match origin {
+            MessageOrigin::RabbitMq => {}
+            MessageOrigin::Kafka(record) => self.kafka(record),
+            MessageOrigin::Sqs(sqs) => self.sqs(sqs),
+            MessageOrigin::Nats(nats) => self.nats(nats),
+        }
+    }
+
+    fn kafka(&mut self, record: &KafkaMetadata) {
+        self.tagged(SHORT, record.topic_id.as_bytes());
+        self.tagged(I32, &record.position.partition.to_be_bytes());
+        self.tagged(I64, &record.position.offset.to_be_bytes());
+        self.tagged(I64, &record.timestamp.to_be_bytes());
+        self.optional(BYTES, record.key.as_ref());
+        self.tagged(BOOL, &[u8::from(record.has_null_value)]);
+        self.tagged(BYTES, &record.packed_order);
+    }
+
+    fn sqs(&mut self, sqs: &SqsMetadata) {
+        self.tagged(SHORT, sqs.queue_arn.as_bytes());
+        self.optional(TIMESTAMP, sqs.sent_at.map(u64::to_be_bytes));
+        for text in [&sqs.group, &sqs.sequence_number, &sqs.deduplication_id, &sqs.source_arn, &sqs.trace] {
+            self.optional(SHORT, text.as_ref());
+        }
+        self.tagged(TABLE, &(sqs.types.len() as u64).to_be_bytes());
+        for (attribute, data_type) in &sqs.types {
+            self.bytes(attribute.as_bytes());
+            self.tagged(TEXT, data_type.as_bytes());
+        }
+    }
+
+    fn nats(&mut self, nats: &NatsMetadata) {
+        self.tagged(SHORT, nats.work_queue.as_bytes());
+        self.tagged(SHORT, nats.subject.as_bytes());
+        self.optional(SHORT, nats.kind.map(|kind| kind.reason()));
+        let numbers = [
+            Some(nats.sequence),
+            Some(nats.stored_at.0),
+            Some(nats.failed_at.0),
+            nats.stream_sequence,
+            nats.published_at.map(|time| time.0),
+            nats.deliveries,
+        ];
+        self.tagged(ARRAY, &(numbers.len() as u64).to_be_bytes());
+        for number in numbers {
+            self.optional(I64, number.map(u64::to_be_bytes));
+        }
     }
 
     fn headers(&mut self, properties: &Properties) {
         // A table that has only the counters hashes like a missing table.
         let counted = |name: &&String| !COUNTERS.contains(&name.as_str());
-        let all = properties.shown_headers().filter(|(name, _)| counted(name));
+        let all = properties.iter_headers().filter(|(name, _)| counted(name));
         for (name, value) in all {
             self.bytes(name.as_bytes());
             self.value(value);
@@ -139,35 +214,31 @@ impl Hash {
     }
 
     fn value(&mut self, value: &HeaderValue) {
-        let mut scalar = |kind: u8, bytes: &[u8]| {
-            self.0.push(kind);
-            self.bytes(bytes);
-        };
         match value {
-            HeaderValue::Bool(value) => scalar(b't', &[u8::from(*value)]),
-            HeaderValue::I8(value) => scalar(b'b', &value.to_be_bytes()),
-            HeaderValue::U8(value) => scalar(b'B', &value.to_be_bytes()),
-            HeaderValue::I16(value) => scalar(b's', &value.to_be_bytes()),
-            HeaderValue::U16(value) => scalar(b'u', &value.to_be_bytes()),
-            HeaderValue::I32(value) => scalar(b'I', &value.to_be_bytes()),
-            HeaderValue::U32(value) => scalar(b'i', &value.to_be_bytes()),
-            HeaderValue::I64(value) => scalar(b'l', &value.to_be_bytes()),
-            HeaderValue::F32(value) => scalar(b'f', &value.to_bits().to_be_bytes()),
-            HeaderValue::F64(value) => scalar(b'd', &value.to_bits().to_be_bytes()),
+            HeaderValue::Bool(value) => self.tagged(BOOL, &[u8::from(*value)]),
+            HeaderValue::I8(value) => self.tagged(b'b', &value.to_be_bytes()),
+            HeaderValue::U8(value) => self.tagged(b'B', &value.to_be_bytes()),
+            HeaderValue::I16(value) => self.tagged(b's', &value.to_be_bytes()),
+            HeaderValue::U16(value) => self.tagged(b'u', &value.to_be_bytes()),
+            HeaderValue::I32(value) => self.tagged(I32, &value.to_be_bytes()),
+            HeaderValue::U32(value) => self.tagged(b'i', &value.to_be_bytes()),
+            HeaderValue::I64(value) => self.tagged(I64, &value.to_be_bytes()),
+            HeaderValue::F32(value) => self.tagged(b'f', &value.to_bits().to_be_bytes()),
+            HeaderValue::F64(value) => self.tagged(b'd', &value.to_bits().to_be_bytes()),
             HeaderValue::Decimal { scale, value } => {
-                scalar(b'D', &[&[*scale][..], &value.to_be_bytes()[..]].concat());
+                self.tagged(b'D', &[&[*scale][..], &value.to_be_bytes()[..]].concat());
             }
-            HeaderValue::Short(text) => scalar(b'_', text.as_bytes()),
-            HeaderValue::Text(bytes) => scalar(b'S', bytes),
-            HeaderValue::Timestamp(seconds) => scalar(b'T', &seconds.to_be_bytes()),
-            HeaderValue::Bytes(bytes) => scalar(b'x', bytes),
-            HeaderValue::Void => scalar(b'V', &[]),
+            HeaderValue::Short(text) => self.tagged(SHORT, text.as_bytes()),
+            HeaderValue::Text(bytes) => self.tagged(TEXT, bytes),
+            HeaderValue::Timestamp(seconds) => self.tagged(TIMESTAMP, &seconds.to_be_bytes()),
+            HeaderValue::Bytes(bytes) => self.tagged(BYTES, bytes),
+            HeaderValue::Void => self.tagged(VOID, &[]),
             HeaderValue::Array(values) => {
-                scalar(b'A', &(values.len() as u64).to_be_bytes());
+                self.tagged(ARRAY, &(values.len() as u64).to_be_bytes());
                 values.iter().for_each(|value| self.value(value));
             }
             HeaderValue::Table(table) => {
-                scalar(b'F', &(table.len() as u64).to_be_bytes());
+                self.tagged(TABLE, &(table.len() as u64).to_be_bytes());
                 for (name, value) in table {
                     self.bytes(name.as_bytes());
                     self.value(value);

@@ -1,4 +1,4 @@
-//! An AMQP 0.9.1 message, independent of the client library.
+//! A message of any broker: the fields of AMQP 0.9.1, and its [`MessageOrigin`].
 
 pub mod body;
 pub(crate) mod body_fields;
@@ -17,6 +17,8 @@ pub mod size;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+
+pub use self::origin::MessageOrigin;
 
 /// Up to this size, a scan of the headers is faster than a search, because most names differ in their length.
 const MAX_SCANNED_HEADERS: usize = 11;
@@ -106,6 +108,8 @@ pub struct Properties {
 /// A message that was read from a queue.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Message {
+    /// Its broker, with the metadata that only this broker has.
+    pub origin: MessageOrigin,
     /// The exchange that it was last published to.
     pub exchange: String,
     /// The routing key that it was last published with.
@@ -121,6 +125,8 @@ pub struct Message {
 /// A message to publish, with its exchange and routing key.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outgoing {
+    /// That of its dead letter, with the changes that its target needs.
+    pub origin: MessageOrigin,
     /// The exchange; empty for the default one, whose routing key is a queue's name.
     pub exchange: String,
     /// The routing key.
@@ -129,6 +135,13 @@ pub struct Outgoing {
     pub properties: Properties,
     /// Its body.
     pub body: Vec<u8>,
+}
+
+impl From<Outgoing> for Message {
+    /// The message as a queue that changes nothing would first deliver it.
+    fn from(Outgoing { origin, exchange, routing_key, properties, body }: Outgoing) -> Self {
+        Self { origin, exchange, routing_key, redelivered: false, properties, body }
+    }
 }
 
 impl HeaderValue {
@@ -248,6 +261,11 @@ impl From<&str> for HeaderValue {
 }
 
 impl Properties {
+    /// The headers in the order of their names.
+    pub fn iter_headers(&self) -> impl Iterator<Item = (&String, &HeaderValue)> {
+        self.headers.iter().flatten()
+    }
+
     /// The header of that name.
     pub fn header(&self, name: &str) -> Option<&HeaderValue> {
         let headers = self.headers.as_ref()?;

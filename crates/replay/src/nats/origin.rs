@@ -1,10 +1,9 @@
 //! Where a dead letter returns. In an application's own stream it names no consumer, so it returns to the subject that
 //! it records, for the consumer that receives this subject.
 
-use super::format::{ConsumerConfig, NatsView, subject_matches};
+use super::format::{ConsumerConfig, subject_matches};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
 use crate::message::Message;
-use crate::message::broker::RESERVED_HEADER;
 
 /// A consumer, with the subjects that reach it.
 #[derive(Clone, Debug)]
@@ -16,15 +15,15 @@ pub struct SubjectRoute {
 
 /// The subject on which a dead letter has failed. In the user's row, `dlq.>` stands for the rest of its own subject.
 pub(crate) fn origin_subject(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
-    let view = NatsView::of(&message.properties)?;
-    if !view.is_of_application_stream() {
-        return Some(view.subject.to_owned());
+    let nats = message.origin.nats()?;
+    if !nats.is_of_application_stream() {
+        return Some(nats.subject.clone());
     }
     let by_filter = || {
         let filter = frameworks
             .custom_header(FrameworkColumn::WorkQueue)
-            .filter(|filter| filter.ends_with(".>") && subject_matches(filter, view.subject))?;
-        view.subject.splitn(filter.split('.').count(), '.').last().map(str::to_owned)
+            .filter(|filter| filter.ends_with(".>") && subject_matches(filter, &nats.subject))?;
+        nats.subject.splitn(filter.split('.').count(), '.').last().map(str::to_owned)
     };
     let built_in = || framework::values(message, |row| row.topic).find_map(|subject| subject.printed());
     frameworks.custom_text(message, FrameworkColumn::WorkQueue).or_else(by_filter).or_else(built_in)
@@ -36,9 +35,9 @@ pub(crate) fn failed_in(
     frameworks: &FrameworkTable,
     routes: &[SubjectRoute],
 ) -> Option<String> {
-    let view = NatsView::of(&message.properties)?;
-    if !view.is_of_application_stream() {
-        return Some(view.work_queue.to_owned());
+    let nats = message.origin.nats()?;
+    if !nats.is_of_application_stream() {
+        return Some(nats.work_queue.clone());
     }
     let subject = origin_subject(message, frameworks)?;
     let mut reached = routes.iter().filter(|route| {
@@ -50,10 +49,11 @@ pub(crate) fn failed_in(
 
 /// An unknown subject becomes empty, which no replay publishes.
 pub(crate) fn restore_subject(message: &mut Message, frameworks: &FrameworkTable) {
-    let Some(view) = NatsView::of(&message.properties).filter(|view| view.is_of_application_stream()) else {
+    if !message.origin.nats().is_some_and(|nats| nats.is_of_application_stream()) {
         return;
-    };
+    }
     let subject = origin_subject(message, frameworks).unwrap_or_default();
-    let reserved = NatsView { subject: &subject, ..view }.to_header();
-    message.properties.headers.get_or_insert_default().insert(RESERVED_HEADER.to_owned(), reserved);
+    if let Some(nats) = message.origin.nats_mut() {
+        nats.subject = subject;
+    }
 }

@@ -6,15 +6,15 @@ use std::hash::{DefaultHasher, Hasher};
 use super::format::AdvisoryKind;
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
 use crate::message::repeats::RepeatedKeys;
-use crate::message::{HeaderValue, Outgoing, Properties, size};
-use crate::nats::format::{self, NatsTime, NatsView, PublishRefusal, replayed_size};
+use crate::message::{HeaderValue, MessageOrigin, Outgoing, Properties, size};
+use crate::nats::format::{self, NatsTime, PublishRefusal, replayed_size};
 
 const MAX_SUBJECTS: usize = 1_000;
 
 /// The original subject of a message from NATS, and the bytes of its headers and body.
 pub fn subject_and_size(message: &Outgoing) -> Option<(&str, u64)> {
-    let subject = NatsView::of(&message.properties)?.subject;
-    Some((subject, replayed_size(&message.properties, message.body.len())? as u64))
+    let subject = message.origin.subject()?;
+    Some((subject, replayed_size(&message.origin, &message.properties, message.body.len())? as u64))
 }
 
 /// A summary in bounded memory. It stays empty for messages without a subject.
@@ -39,13 +39,13 @@ pub struct OutgoingSubjects {
 }
 
 impl OutgoingSubjects {
-    pub fn add_failure(&mut self, properties: &Properties) {
-        let Some(view) = NatsView::of(properties) else { return };
-        self.has_terminated |= view.kind == Some(AdvisoryKind::Terminated);
+    pub fn add_failure(&mut self, origin: &MessageOrigin, properties: &Properties) {
+        let Some(nats) = origin.nats() else { return };
+        self.has_terminated |= nats.kind == Some(AdvisoryKind::Terminated);
         let id = properties.header("Nats-Msg-Id").and_then(HeaderValue::as_text);
-        if view.is_of_application_stream() && id.is_some() && id == properties.message_id.as_deref() {
-            self.last_with_id = self.last_with_id.max(Some(view.stored_at));
-            self.ids.add(id, view.sequence);
+        if nats.is_of_application_stream() && id.is_some() && id == properties.message_id.as_deref() {
+            self.last_with_id = self.last_with_id.max(Some(nats.stored_at));
+            self.ids.add(id, nats.sequence);
         }
     }
 
@@ -100,26 +100,27 @@ pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<
         return Ok(());
     }
     let max_bytes = wire.max_body.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(usize::MAX);
-    format::check_replay(&message.properties, message.body.len(), max_bytes).map_err(
+    format::check_replay(&message.origin, &message.properties, message.body.len(), max_bytes).map_err(
         |refusal| match refusal {
             PublishRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes }.into(),
             PublishRefusal::Subject | PublishRefusal::OtherStream => {
-                Unmovable::Headers { bytes: size::header_frame(&message.properties) }.because(
-                    "their original subject is unknown or invalid: on your own stream, \
+                Unmovable::Headers { bytes: size::without_body(&message.origin, &message.properties) }
+                    .because(
+                        "their original subject is unknown or invalid: on your own stream, \
                  name its header with --framework-headers",
-                )
+                    )
             }
             PublishRefusal::Headers => {
-                Unmovable::Headers { bytes: size::header_frame(&message.properties) }.into()
+                Unmovable::Headers { bytes: size::without_body(&message.origin, &message.properties) }.into()
             }
         },
     )
 }
 
 /// The sequences of a DLQ begin at the time of its creation, in microseconds.
-pub(crate) fn replay_warning(properties: &Properties) -> Option<&'static str> {
-    let view = NatsView::of(properties)?;
-    (view.failed_at.micros() < view.sequence).then_some(
+pub(crate) fn replay_warning(origin: &MessageOrigin) -> Option<&'static str> {
+    let nats = origin.nats()?;
+    (nats.failed_at.micros() < nats.sequence).then_some(
         "some messages have failed before this queue existed, so an earlier pipeline or another \
          tool may have replayed them: to leave them out, select by time",
     )

@@ -17,7 +17,6 @@ use crate::framework::FrameworkTable;
 use crate::message::Message;
 use crate::message::body::{BodyError, BodyFormat, DecodedBody, base64_text};
 use crate::message::body_fields::{BodyField, to_pointer};
-use crate::message::broker::BrokerKind;
 
 const MAX_ENVELOPES: usize = 8;
 
@@ -43,7 +42,7 @@ pub(crate) struct LayerPath<'p> {
 
 impl<'a> Payload<'a> {
     pub fn open(message: &'a Message, frameworks: &FrameworkTable) -> Self {
-        let may_be_base64 = BrokerKind::of(&message.properties).carries_only_text();
+        let may_be_base64 = message.origin.broker().carries_only_text();
         let mut envelopes = Vec::new();
         let mut content = DecodedBody::of(message);
         loop {

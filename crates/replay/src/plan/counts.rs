@@ -19,7 +19,6 @@ use crate::framework;
 use crate::keys::{KeyCounts, KeyId, OutdatedSelector};
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
-use crate::message::origin::BrokerView;
 use crate::message::{Message, size};
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
@@ -174,7 +173,7 @@ impl SelectionCounter {
     }
 
     fn select(&mut self, parsed: &ParsedMessage<'_>, is_listed: bool) -> Result<(), KeptReason> {
-        self.broker = BrokerKind::of(&parsed.message.properties);
+        self.broker = parsed.message.origin.broker();
         self.counts.examined += 1;
         self.classifier.select_next(parsed, is_listed, self.fence)
     }
@@ -187,13 +186,13 @@ impl SelectionCounter {
 
     fn count(&mut self, message: Message, values: MessageValues, id: Fingerprint) {
         let properties = &message.properties;
-        let headers = size::header_frame(properties);
+        let headers = size::without_body(&message.origin, properties);
         let body = message.body.len();
         let expires = properties.expiration.is_some()
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
 
         // The fingerprint of a record covers its offset.
-        let can_collide = BrokerView::of(properties).log_position().is_none();
+        let can_collide = message.origin.log_position().is_none();
         let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));

@@ -13,7 +13,7 @@ use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::{Wire, header, replays};
 use crate::framework::FrameworkTable;
 use crate::message::fingerprint::{FINGERPRINT_PATTERN, Fingerprint};
-use crate::message::{HeaderValue, Message, Outgoing, Properties};
+use crate::message::{HeaderValue, Message, Properties};
 use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifier};
 use crate::selection::{CompiledSelection, Criteria};
 use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
@@ -86,8 +86,7 @@ fn publish(mut classifier: ReplayClassifier, message: Message) -> Message {
     let MessageDecision::Publish { message, over_limit: false } = classifier.classify(message, FENCE) else {
         panic!("it stays")
     };
-    let Outgoing { exchange, routing_key, properties, body } = *message;
-    Message { exchange, routing_key, properties, body, redelivered: false }
+    Message::from(*message)
 }
 
 fn set_aside(message: Message) -> Message {

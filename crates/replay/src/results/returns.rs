@@ -21,7 +21,6 @@ use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header;
 use crate::framework::{self, FrameworkTable, php};
 use crate::message::header_types::read_integer;
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message, death};
 use crate::selection::classifier::was_moved_by;
 use crate::selection::end_offsets::EndOffsets;
@@ -51,15 +50,15 @@ impl ReturnKey {
         let properties = content.as_ref().map_or(&message.properties, |content| &content.properties);
         let body = content.as_ref().and_then(|content| content.body.as_ref()).unwrap_or(&message.body);
         let by_framework = framework::values(message, |row| row.id).next();
-        let view = BrokerView::of(properties);
-        let own_id = properties.message_id.as_deref().filter(|_| view.id_survives_replay());
+
+        let own_id = properties.message_id.as_deref().filter(|_| message.origin.id_survives_replay());
         let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(own_id);
         let id = id.filter(|id| !id.is_empty());
         let hash = match id {
             Some(id) => hasher.hash_one(id),
             None => hasher.hash_one((
                 &properties.correlation_id,
-                record_key(properties),
+                record_key(message),
                 php::application_message(body).as_ref().unwrap_or(body),
             )),
         };
@@ -356,7 +355,7 @@ impl ReturnCounter {
     }
 
     fn count(&mut self, letter: IdentifiedMessage<'_>) {
-        if BrokerView::of(&letter.message.properties).is_identified_by_send() {
+        if letter.message.origin.is_identified_by_send() {
             return self.count_by_sent_id(letter);
         }
         if self.count_if_leftover(letter) {
@@ -370,7 +369,7 @@ impl ReturnCounter {
         let is_earlier_record = earlier_records.as_ref().and_then(|end| end.includes(message));
         // NATS marks no message either, but records when it arrived.
         let is_earlier_record = is_earlier_record.or_else(|| {
-            let stored_at = BrokerView::of(&message.properties).stored_at()?;
+            let stored_at = message.origin.stored_at()?;
             Some(self.earlier.count > 0 && stored_at < self.fence.time)
         });
         let is_new = match is_earlier_record {
@@ -382,7 +381,7 @@ impl ReturnCounter {
         let missing = self.missing.get_mut(&key).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers
-                || BrokerView::of(&message.properties).is_collected()
+                || message.origin.is_collected()
                 || is_earlier_record == Some(true)
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
                 || Failure::read(message, context).is_foreign(queues)
@@ -398,8 +397,8 @@ impl ReturnCounter {
             missing.into_iter().for_each(|count| *count -= 1);
         } else if (may_be_rebuilt || missing.is_some()) && !is_other() {
             self.unidentified += 1;
-            let is_recognisable = has_id && Failure::read(message, context).reason.is_some()
-                || is_faithful_copy(&message.properties);
+            let is_recognisable =
+                has_id && Failure::read(message, context).reason.is_some() || is_faithful_copy(message);
             self.with_other_id += u64::from(is_recognisable && !self.missing.contains_key(&key));
             if is_new && may_be_rebuilt && !is_recognisable && !self.missing.contains_key(&key) {
                 self.identify_by_body(letter);

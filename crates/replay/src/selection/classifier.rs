@@ -21,7 +21,6 @@ use crate::keys::{LetterRole, SharedHistory};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::{HeaderTypes, read_integer};
 use crate::message::id::replay_id;
-use crate::message::origin::BrokerView;
 use crate::message::publishing::MoveRefusal;
 use crate::message::{HeaderValue, Message, Outgoing, death};
 use crate::selection::end_offsets::EndOffsets;
@@ -76,7 +75,7 @@ fn arrived_between(
     start: Timestamp,
 ) -> bool {
     let set_aside = message.properties.header(header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
-    let stored = BrokerView::of(&message.properties).stored_at().map(|millis| millis / 1_000);
+    let stored = message.origin.stored_at().map(|millis| millis / 1_000);
     let mut times = [death::last_time(message), context.frameworks.failure_time(message), set_aside, stored]
         .into_iter()
         .flatten();
@@ -496,7 +495,7 @@ impl ReplayClassifier {
         if edit.is_some() && failure::Failure::read(&message, context).is_foreign(context.queues) {
             return MessageDecision::Leave(KeptReason::EditNotApplicable(EditFailure::OtherQueue));
         }
-        let mut incompatibility = check_amqp10(&message.properties);
+        let mut incompatibility = check_amqp10(&message);
         if purpose == Purpose::Replay {
             self.remarks.replace(self.replay_warnings(&message, to));
             let keep_expiration = self.rewriting.keep_expiration;
@@ -548,8 +547,7 @@ impl ReplayClassifier {
         now: u64,
     ) -> Result<AppliedEdit, MoveRefusal> {
         let changes = self.changing_edit().zip(edited).map(|(edit, edited)| {
-            let Outgoing { exchange, routing_key, properties, body } = outgoing.clone();
-            let published = Message { exchange, routing_key, properties, body, redelivered: false };
+            let published = Message::from(outgoing.clone());
             AppliedChanges { edited, record: edit.to_record(&original, &published) }
         });
         Ok(AppliedEdit { original: self.copy_original(original, now)?, changes })

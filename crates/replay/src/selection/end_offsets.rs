@@ -1,7 +1,6 @@
 //! The end marker of a topic. A timestamp can't serve as one, because each producer chooses its own.
 
 use crate::message::Message;
-use crate::message::origin::BrokerView;
 
 /// Where the partitions of a topic ended at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +20,7 @@ impl EndOffsets {
 
     /// Whether the topic had this record by then; `None` if it is no record of this topic.
     pub fn includes(&self, message: &Message) -> Option<bool> {
-        let (topic_id, position) = BrokerView::of(&message.properties).log_position()?;
+        let (topic_id, position) = message.origin.log_position()?;
         (topic_id == self.topic_id).then(|| position.offset < self.end_of(position.partition))
     }
 }

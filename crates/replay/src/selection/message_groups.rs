@@ -8,7 +8,6 @@ use sha2::{Digest, Sha256};
 
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
-use crate::message::origin::BrokerView;
 
 /// The hash of a group's name. A plan stores it in place of the fingerprints of its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -27,12 +26,12 @@ impl GroupKey {
 }
 
 pub(crate) fn ordered_group(message: &Message) -> Option<&str> {
-    BrokerView::of(&message.properties).ordered_group()
+    message.origin.ordered_group()
 }
 
 /// Whether a message was sent by the end of the cut-off's second. A redrive policy records no later time.
 pub(crate) fn has_arrived_by(message: &Message, cut_off: Timestamp) -> bool {
-    let arrival = BrokerView::of(&message.properties).sent_at();
+    let arrival = message.origin.sent_at();
     arrival.is_some_and(|millis| (millis / 1_000).cast_signed() <= cut_off.as_second())
 }
 

@@ -15,7 +15,6 @@ use crate::dead_letter::rewrite::header;
 use crate::framework::FrameworkTable;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
 pub use crate::settings::thresholds::MAX_AGE;
 
@@ -132,7 +131,7 @@ impl MessageScheduler<'_> {
     }
 
     fn precedes_ledger(&self, message: &Message) -> bool {
-        let Some(timestamp) = BrokerView::of(&message.properties).log_timestamp() else { return false };
+        let Some(timestamp) = message.origin.log_timestamp() else { return false };
         self.context.ledger_start.is_none_or(|start| timestamp < start.as_millisecond())
     }
 

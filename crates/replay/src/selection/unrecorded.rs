@@ -7,13 +7,11 @@ use jiff::Timestamp;
 use super::{CompiledSelection, Criteria};
 use crate::dead_letter::broker_rules::{MissingTarget, missing_target};
 use crate::message::Message;
-use crate::message::broker::BrokerKind;
-use crate::message::origin::BrokerView;
 use crate::settings::RunFence;
 
 /// When a message was sent, in seconds since 1970, if a redrive policy has moved it at some later time.
 pub fn earliest_failure(message: &Message) -> Option<u64> {
-    BrokerView::of(&message.properties).earliest_failure()
+    message.origin.earliest_failure()
 }
 
 impl Criteria {
@@ -56,13 +54,13 @@ impl Criteria {
 impl CompiledSelection {
     /// The dead letter of an unnamed function does not belong to a work queue.
     pub(super) fn is_of_other_function(&self, message: &Message) -> bool {
-        BrokerKind::of(&message.properties).has_functions()
+        message.origin.broker().has_functions()
             && missing_target(message, &self.frameworks) == Some(MissingTarget::UnnamedFunction)
             && self
                 .queues()
                 .work_queue
                 .as_deref()
-                .is_some_and(|own| !BrokerKind::of(&message.properties).is_function(own))
+                .is_some_and(|own| !message.origin.broker().is_function(own))
     }
 
     /// The only source of the queue, for a consumer's copy that names none.

@@ -2,17 +2,17 @@
 
 use super::format::{DeadLetterWriter, NewMessage, SendRefusal, SendTarget, check_replay, function_name};
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
-use crate::message::{HeaderTable, Message, Outgoing, Properties, size};
+use crate::message::{HeaderTable, Message, MessageOrigin, Outgoing, Properties, size};
 
 const LOSES_RECORD: &str = "the queue receives only the requestPayload of a Lambda destination's record, without its \
                             error and its function: to copy whole records, export and restore them";
 
 pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
-    let Outgoing { properties, body, routing_key: name, .. } = message;
+    let Outgoing { origin, properties, body, routing_key: name, .. } = message;
     let target = SendTarget::named(name, wire.max_body);
     let checked = match purpose {
-        Purpose::Replay => check_replay(properties, body, name, target),
-        Purpose::Quarantine => NewMessage::check(properties, body, target),
+        Purpose::Replay => check_replay(message, target),
+        Purpose::Quarantine => NewMessage::check(origin, properties, body, target),
     };
     checked.map_err(|refusal| {
         let kind = match refusal {
@@ -20,7 +20,7 @@ pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<
             SendRefusal::Body | SendRefusal::LacksContent | SendRefusal::NotAnEvent => {
                 Unmovable::Body { bytes: body.len() }
             }
-            _ => Unmovable::Headers { bytes: size::header_frame(properties) },
+            _ => Unmovable::Headers { bytes: size::without_body(origin, properties) },
         };
         kind.because(explain(&refusal))
     })
@@ -60,5 +60,6 @@ pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static
 pub(crate) fn refuse_attribute_name(name: &str) -> Option<SendRefusal> {
     let headers = HeaderTable::from([(name.to_owned(), "text".into())]);
     let properties = Properties { headers: Some(headers), ..Properties::default() };
-    NewMessage::check(&properties, b"{}", SendTarget::named("", None)).err()
+    NewMessage::check(&MessageOrigin::Sqs(Box::default()), &properties, b"{}", SendTarget::named("", None))
+        .err()
 }

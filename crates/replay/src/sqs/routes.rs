@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use crate::kafka::topic::is_dead_letter_name;
-use crate::message::origin::sqs::FIFO_SUFFIX;
+use crate::message::origin::FIFO_SUFFIX;
 use crate::sqs::format::queue_settings::QueueSettings;
 
 /// For each target of a redrive policy, the queues with that policy.

@@ -7,7 +7,7 @@ use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::rewrite::{
     PublishAddress, Purpose, STRIPPED, Unmovable, Wire, header, replays, rewrite,
 };
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
+use redrive_replay::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Outgoing, Properties, size};
 use redrive_replay::settings::{FailureHandling, IdempotencyHeader, Rewriting};
 
 /// Some of the frameworks' retry counters, which a replay must remove.
@@ -120,6 +120,7 @@ fn properties() -> impl Strategy<Value = Properties> {
 fn message() -> impl Strategy<Value = Message> {
     let body = prop::collection::vec(any::<u8>(), 0..64);
     (properties(), body, any::<bool>()).prop_map(|(properties, body, redelivered)| Message {
+        origin: MessageOrigin::RabbitMq,
         exchange: "shop".into(),
         routing_key: "orders.created".into(),
         redelivered,

@@ -163,7 +163,7 @@ impl ReadSource {
         let message = record.into_message(&self.topic.name, self.topic.id.as_deref().unwrap_or_default());
         let mut index = self.index.lock();
         if let Some(own) = &self.group
-            && is_of_other_group(&message.properties, own)
+            && is_of_other_group(&message, own)
         {
             index.vacant.insert(position);
             index.of_other_groups.insert(position);

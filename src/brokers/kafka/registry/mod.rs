@@ -60,8 +60,9 @@ impl SchemaReader {
     pub(crate) async fn mark(&self, message: &mut Message) {
         let Some(registry) = &self.0 else { return };
         let Some(FramedBody { id, .. }) = FramedBody::of(message) else { return };
-        let topic =
-            RecordSource::of(&message.properties).topic.filter(|topic| topic.len() <= MAX_TOPIC_LENGTH);
+        let topic = RecordSource::of(&message.origin, &message.properties)
+            .topic
+            .filter(|topic| topic.len() <= MAX_TOPIC_LENGTH);
         let subject = format!("{}-value", topic.as_ref().unwrap_or(&message.routing_key));
         let result = registry.lock().await.resolve(SchemaKey { id, subject }).await;
         schema::mark(message, result);

@@ -67,7 +67,7 @@ impl TargetPublisher {
     pub(super) async fn publish(&self, tag: Tag, message: Outgoing, partition: Option<i32>) -> PendingAnswer {
         let consumers = self.targets.find(&message);
         let id = CopyId::of(&message.properties);
-        let record = NewRecord::from_parts(message.properties, message.body);
+        let record = NewRecord::from_parts(message.origin, message.properties, message.body);
         let Some(consumers) = consumers else {
             let written = self.producer.enqueue(&message.routing_key, partition, record).await;
             return written.map(|result| to_answer(result.map(|_| LogAnswer::Stored))).boxed();

@@ -135,7 +135,8 @@ async fn add_dead_letter(fixture: &NatsFixture, writer: &str, id: &str) {
     let stream = new_session(fixture, "restore").setup.stream.clone();
     let exported =
         StoredMessage { subject, ..Default::default() }.into_message(stream.consumer.as_ref().unwrap());
-    let batch = [AppendedMessage { properties: exported.properties, body: exported.body }];
+    let batch =
+        [AppendedMessage { origin: exported.origin, properties: exported.properties, body: exported.body }];
     NatsWriter::open(stream).await.unwrap().append(&batch).await;
 }
 

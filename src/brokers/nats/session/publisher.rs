@@ -19,7 +19,7 @@ pub(super) async fn start_publish(
     pending: Arc<PendingPublish>,
 ) -> Result<PendingAnswer, BrokerError> {
     let client = &setup.stream.client;
-    let Outgoing { routing_key, properties, body, .. } = &pending.message;
+    let Outgoing { origin, routing_key, properties, body, .. } = &pending.message;
     let reject = |why| Ok(ready(Ok(LogAnswer::Rejected(why))).boxed());
     let Some(consumer) =
         setup.target.as_ref().filter(|name| !pending.is_original && *routing_key == name.work_queue())
@@ -30,11 +30,17 @@ pub(super) async fn start_publish(
     let Some(target) = target else { return defer() };
     let max_bytes = client.max_payload().await?;
     let subject = setup.replay_subject.as_deref();
-    let message =
-        match NewStreamMessage::replayed(properties, body.clone(), subject, target.created, max_bytes) {
-            Ok(message) => message,
-            Err(why) => return reject(why.to_string()),
-        };
+    let message = match NewStreamMessage::replayed(
+        origin,
+        properties,
+        body.clone(),
+        subject,
+        target.created,
+        max_bytes,
+    ) {
+        Ok(message) => message,
+        Err(why) => return reject(why.to_string()),
+    };
     if !target.config.receives(&message.subject) {
         return defer();
     }
@@ -74,7 +80,7 @@ fn check_answer(
 mod tests {
     use std::sync::atomic::AtomicBool;
 
-    use redrive_replay::message::Properties;
+    use redrive_replay::message::{MessageOrigin, Properties};
 
     use super::*;
 
@@ -90,6 +96,7 @@ mod tests {
         #[case] is_confirmed: bool,
     ) {
         let message = Outgoing {
+            origin: MessageOrigin::default(),
             exchange: String::new(),
             routing_key: String::new(),
             properties: Properties::default(),

@@ -161,6 +161,7 @@ fn a_delivery_becomes_a_message() {
     let mut delivery = Delivery::mock(1, "ex".into(), "key".into(), true, vec![1, 2]);
     delivery.properties = to_properties(full()).unwrap();
     let expected = Message {
+        origin: MessageOrigin::RabbitMq,
         exchange: "ex".to_owned(),
         routing_key: "key".to_owned(),
         redelivered: true,

@@ -179,8 +179,9 @@ impl Reader {
         let messages =
             Vec::from_iter(result.messages.into_iter().map(|message| message.into_message(&self.arn)));
         if !result.is_empty {
-            let sizes =
-                messages.iter().map(|message| message.body.len() + size::header_frame(&message.properties));
+            let sizes = messages
+                .iter()
+                .map(|message| message.body.len() + size::without_body(&message.origin, &message.properties));
             self.pace.on_messages(messages.len(), sizes.max());
         } else if request.acknowledged == self.acknowledged {
             self.pace.on_empty();

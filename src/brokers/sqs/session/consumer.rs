@@ -6,7 +6,7 @@ use std::sync::Arc;
 use redrive_replay::engine::DrainedRead;
 use redrive_replay::inspection::coverage::LeaseGap;
 use redrive_replay::message::Message;
-use redrive_replay::sqs::format::{SqsView, is_fifo};
+use redrive_replay::sqs::format::is_fifo;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -98,14 +98,14 @@ impl PassConsumer {
     }
 
     fn identify(&mut self, message: &Message) -> Delivery {
-        let view = SqsView::of(&message.properties).expect("the reader has made the message");
-        let position = view.group.filter(|_| is_fifo(&self.leases.queue)).map(|group| {
+        let sqs = message.origin.sqs().expect("the reader has made the message");
+        let position = sqs.group.as_ref().filter(|_| is_fifo(&self.leases.queue)).map(|group| {
             // Groups of different source queues have no common order.
-            let group = IdHash::of(&format!("{group} {}", view.source_arn.unwrap_or_default()));
+            let group = IdHash::of(&format!("{group} {}", sqs.source_arn.as_deref().unwrap_or_default()));
             let count = self.delivered_by_group.entry(group).or_default();
             *count += 1;
             GroupPosition { group, index: *count - 1 }
         });
-        Delivery { id: IdHash::of(view.id), position }
+        Delivery { id: IdHash::of(message.properties.message_id.as_deref().unwrap_or_default()), position }
     }
 }

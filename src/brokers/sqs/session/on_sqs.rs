@@ -6,7 +6,7 @@ use std::time::Duration;
 use redrive_replay::engine::Tag;
 use redrive_replay::exits::ExitQuery;
 use redrive_replay::inspection::coverage::LeaseGap;
-use redrive_replay::message::{Outgoing, Properties};
+use redrive_replay::message::{MessageOrigin, Outgoing, Properties};
 use redrive_testkit::patience::eventually;
 use redrive_testkit::sqs::{Effect, Injection, REGION, Sqs, TestMessage};
 use tokio_util::sync::DropGuard;
@@ -60,6 +60,7 @@ impl Held {
 
 fn publish_to(queue: &str, original: Option<Arc<PendingPublish>>) -> Arc<PendingPublish> {
     let message = Outgoing {
+        origin: MessageOrigin::default(),
         exchange: String::new(),
         routing_key: queue.to_owned(),
         properties: Properties::default(),

@@ -82,7 +82,7 @@ impl BatchSender {
         let mut valid = Vec::new();
         let mut refusals = Vec::new();
         for (index, (_, message)) in messages.iter().enumerate() {
-            match NewMessage::from_parts(message.properties.clone(), message.body.clone(), target) {
+            match NewMessage::from_parts(&message.origin, &message.properties, message.body.clone(), target) {
                 Ok(message) => valid.push(message),
                 Err(refusal) => refusals.push((index, refusal.to_string())),
             }

@@ -80,7 +80,13 @@ impl MessageClassifier for ByNumber {
         headers.insert(header::AT.to_owned(), HeaderValue::I64(now.max(fence.time.cast_signed())));
         properties.headers = Some(headers);
         let (exchange, routing_key) = self.to.clone();
-        let message = Box::new(Outgoing { exchange, routing_key, properties, body: message.body });
+        let message = Box::new(Outgoing {
+            origin: message.origin,
+            exchange,
+            routing_key,
+            properties,
+            body: message.body,
+        });
         MessageDecision::Publish { message, over_limit: false }
     }
 }

@@ -144,10 +144,10 @@ impl Service {
         if self.copies_to_dlq() {
             return self.broker.publish(DLQ, self.with_error(message, is_poison));
         }
-        let Message { exchange, properties, body, .. } = message;
+        let Message { origin, exchange, properties, body, .. } = message;
         self.broker.dead_letter(
             WORK_QUEUE,
-            Outgoing { exchange, routing_key: WORK_QUEUE.to_owned(), properties, body },
+            Outgoing { origin, exchange, routing_key: WORK_QUEUE.to_owned(), properties, body },
         );
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use redrive_replay::kafka::record::{NewRecord, Record, RecordHeader, RecordView};
+use redrive_replay::kafka::record::{NewRecord, Record, RecordHeader};
 use redrive_replay::message::Message;
 use redrive_replay::selection::schedule::RecoverySchedule;
 use rstest::rstest;
@@ -40,8 +40,9 @@ fn to_message(key: Vec<u8>, value: Vec<u8>, headers: Vec<RecordHeader>) -> Messa
 
 /// As Spring Kafka writes it. The versions of a key have different causes.
 fn to_dead_letter(failed: Message, version: u32) -> Message {
-    let offset = RecordView::of(&failed.properties).unwrap().position.offset;
-    let NewRecord { key, value, mut headers } = NewRecord::from_parts(failed.properties, failed.body);
+    let offset = failed.origin.kafka().unwrap().position.offset;
+    let NewRecord { key, value, mut headers } =
+        NewRecord::from_parts(failed.origin, failed.properties, failed.body);
     let error = ["shop.Timeout", "shop.Conflict"][version as usize % 2];
     let added: [(&str, &[u8]); 4] = [
         ("exception-fqcn", error.as_bytes()),
@@ -64,7 +65,7 @@ async fn consume(broker: MemoryBroker, state: Arc<Mutex<ConsumerState>>, job: Du
     let consumer = broker.open_consumer(WORK_QUEUE).unwrap();
     while let Ok(held) = consumer.receive().await {
         sleep(job).await;
-        let key = parse(RecordView::of(&held.message.properties).unwrap().key.unwrap());
+        let key = parse(held.message.origin.ordering_key().unwrap());
         let version = parse(&held.message.body);
         let mut state = state.lock().unwrap();
         match (state.fault)(key, version) {

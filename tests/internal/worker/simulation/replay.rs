@@ -157,9 +157,9 @@ async fn run_joint(scenario: &Scenario, fixture: &MemoryFixture) -> Vec<ReplayPr
     broker.declare(OTHER_WORK_QUEUE, Some(DLQ));
     let _consumer = broker.consume(OTHER_WORK_QUEUE, |_| ConsumerVerdict::Acknowledge);
     for number in 1_000_000..1_000_020 {
-        let Message { exchange, properties, body, .. } = to_dead_letter(number);
+        let Message { origin, exchange, properties, body, .. } = to_dead_letter(number);
         let routing_key = OTHER_WORK_QUEUE.to_owned();
-        broker.dead_letter(OTHER_WORK_QUEUE, Outgoing { exchange, routing_key, properties, body });
+        broker.dead_letter(OTHER_WORK_QUEUE, Outgoing { origin, exchange, routing_key, properties, body });
     }
     let mut parts = TestDirectReplay::plan(fixture.client(), "", &to_spec(scenario)).await.run().await;
     assert_eq!(parts[OTHER_WORK_QUEUE].summary.stayed, Some(0), "{scenario:?}");

@@ -10,9 +10,8 @@ use serde_json::Value;
 use self::kafka::ExportedRecord;
 use self::nats::ExportedNatsParts;
 use self::sqs::ExportedSqsParts;
-use crate::message::Properties;
 use crate::message::broker::BrokerKind;
-use crate::message::origin::BrokerView;
+use crate::message::{Message, MessageOrigin};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -23,12 +22,12 @@ pub(super) enum ExportedBrokerParts<'a, Bytes> {
 }
 
 impl<'a, Bytes> ExportedBrokerParts<'a, Bytes> {
-    pub(super) fn of(properties: &'a Properties, to_json: fn(&'a [u8]) -> Bytes) -> Option<Self> {
-        match BrokerView::of(properties) {
-            BrokerView::RabbitMq => None,
-            BrokerView::Kafka(record) => Some(Self::Record(ExportedRecord::new(record, to_json))),
-            BrokerView::Sqs(_) => ExportedSqsParts::of(properties).map(Self::Sqs),
-            BrokerView::Nats(_) => ExportedNatsParts::of(properties).map(Self::Nats),
+    pub(super) fn of(message: &'a Message, to_json: fn(&'a [u8]) -> Bytes) -> Option<Self> {
+        match &message.origin {
+            MessageOrigin::RabbitMq => None,
+            MessageOrigin::Kafka(record) => Some(Self::Record(ExportedRecord::new(record, to_json))),
+            MessageOrigin::Sqs(sqs) => Some(Self::Sqs(ExportedSqsParts::new(sqs, &message.properties))),
+            MessageOrigin::Nats(nats) => Some(Self::Nats(ExportedNatsParts::new(nats))),
         }
     }
 

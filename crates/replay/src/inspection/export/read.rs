@@ -191,7 +191,7 @@ fn parse_message(mut line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLin
         let table = read_table(headers, &types.unwrap_or_default(), 0);
         properties.headers = Some(table.map_err(ExportLineError::HeaderType)?);
     }
-    let mut message = Message { exchange, routing_key, redelivered: false, properties, body };
+    let mut message = Message { exchange, routing_key, properties, body, ..Message::default() };
     let invalid = |error: &dyn std::error::Error| ExportLineError::Invalid(error.to_string());
     for broker in BrokerKind::ALL {
         match broker {

@@ -49,10 +49,10 @@ impl<'a> MessageLine<'a> {
             fingerprint: fingerprint.map(|fingerprint| fingerprint.to_string()),
             exchange: &message.exchange,
             routing_key: &message.routing_key,
-            broker: ExportedBrokerParts::of(&message.properties, ExportedText),
+            broker: ExportedBrokerParts::of(message, ExportedText),
             properties: &message.properties,
             headers: &message.properties,
-            header_types: headers.map(|_| header_types::of_table(message.properties.shown_headers())),
+            header_types: headers.map(|headers| header_types::of_table(headers.iter())),
             omitted_headers: &[],
             body_bytes: message.body.len(),
             body: Some(ExportedText(&message.body)),
@@ -108,7 +108,7 @@ fn write_properties<S: Serializer>(properties: &Properties, serializer: S) -> Re
 }
 
 fn write_headers<S: Serializer>(properties: &Properties, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_map(properties.shown_headers().map(|(name, value)| (name, ExportedHeader(value))))
+    serializer.collect_map(properties.iter_headers().map(|(name, value)| (name, ExportedHeader(value))))
 }
 
 fn write_table<S: Serializer>(table: &HeaderTable, serializer: S) -> Result<S::Ok, S::Error> {

@@ -12,7 +12,6 @@ use crate::dead_letter::secrets::mask_secrets;
 use crate::message::broker::SOURCE_ID;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
-use crate::message::origin::BrokerView;
 use crate::message::{Message, truncate};
 
 /// The longest error, id or name that a story keeps, in characters.
@@ -99,7 +98,7 @@ impl StoryLink {
 impl CopyHistory {
     /// Whether a replay or a restore has written the message. Any other has no history.
     pub fn exists(message: &Message) -> bool {
-        message.properties.shown_headers().any(|(name, _)| name.starts_with(OWN_HEADERS))
+        message.properties.iter_headers().any(|(name, _)| name.starts_with(OWN_HEADERS))
     }
 
     pub fn read(message: &Message) -> Self {
@@ -109,10 +108,10 @@ impl CopyHistory {
             Some(HeaderMove { time: read_integer(properties.header(time)?)?, replay: text(replay)?.into() })
         };
         let first_failure = first_failure_millis(message);
-        let id = properties.message_id.as_ref().filter(|_| BrokerView::of(properties).id_survives_replay());
+        let id = properties.message_id.as_ref().filter(|_| message.origin.id_survives_replay());
         Self {
             was_moved: Self::exists(message),
-            content: Some(StoryLink::of((&message.body, record_key(properties), id, first_failure))),
+            content: Some(StoryLink::of((&message.body, record_key(message), id, first_failure))),
             replay_id: text(header::ID).map(StoryLink::of_replay_id),
             source_id: text(SOURCE_ID).and_then(StoryLink::of_message_id),
             replays: replays(message),

@@ -1,19 +1,10 @@
 //! Where and when a record has failed, according to the framework that has written it.
 
-use super::RecordView;
 use super::rewrite::{arrival_millis, read_partition};
 use crate::framework::{RecordColumns, newest_value, record_rows};
 use crate::message::event::MessageEvent;
-use crate::message::origin::kafka::OrderedValue;
-use crate::message::{HeaderValue, Properties};
-
-/// Where a record has failed. Each part is `None` if its writer does not record it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RecordSource {
-    pub topic: Option<String>,
-    pub partition: Option<i32>,
-    pub group: Option<String>,
-}
+use crate::message::origin::{KafkaMetadata, OrderedValue, RecordSource};
+use crate::message::{HeaderValue, Message, MessageOrigin, Properties};
 
 impl RecordSource {
     /// `None` without a topic.
@@ -25,83 +16,84 @@ impl RecordSource {
     }
 
     /// All parts are from its last writer.
-    pub fn of(properties: &Properties) -> Self {
-        if let Some([topic, partition, group]) = RecordView::of(properties).map(|record| record.kept_source) {
-            let text = |item: &HeaderValue| item.as_text().map(str::to_owned);
-            return Self { topic: text(topic), partition: read_partition(partition), group: text(group) };
+    pub fn of(origin: &MessageOrigin, properties: &Properties) -> Self {
+        if let Some(kept) = origin.kafka().and_then(|record| record.kept_source.as_ref()) {
+            return kept.clone();
         }
-        let mut topics = record_rows(properties).flat_map(|row| row.work_queue);
+        let mut topics = record_rows(origin).flat_map(|row| row.work_queue);
         Self {
-            topic: topics.find_map(|location| location.read_topic(properties)).map(str::to_owned),
-            partition: columns(properties)
-                .find_map(|row| read_partition(&*newest_value(properties, row.partition?)?)),
-            group: consumer_group(properties).map(str::to_owned),
+            topic: topics.find_map(|location| location.read_topic(origin, properties)).map(str::to_owned),
+            partition: columns(origin)
+                .find_map(|row| read_partition(&*newest_value(origin, properties, row.partition?)?)),
+            group: read_group(origin, properties).map(str::to_owned),
         }
-    }
-
-    /// For [`RecordView::kept_source`].
-    pub(super) fn to_items(&self) -> [HeaderValue; 3] {
-        let text = |text: &Option<String>| text.as_deref().map_or(HeaderValue::Void, HeaderValue::from);
-        [text(&self.topic), self.partition.map_or(HeaderValue::Void, HeaderValue::I32), text(&self.group)]
     }
 }
 
-fn columns(properties: &Properties) -> impl Iterator<Item = RecordColumns> {
-    record_rows(properties).filter_map(|row| row.record)
+fn columns(origin: &MessageOrigin) -> impl Iterator<Item = RecordColumns> {
+    record_rows(origin).filter_map(|row| row.record)
 }
 
 /// The group of the failed consumer.
-pub(crate) fn consumer_group(properties: &Properties) -> Option<&str> {
-    columns(properties)
+pub(crate) fn consumer_group(message: &Message) -> Option<&str> {
+    read_group(&message.origin, &message.properties)
+}
+
+fn read_group<'a>(origin: &MessageOrigin, properties: &'a Properties) -> Option<&'a str> {
+    columns(origin)
         .flat_map(|row| row.groups)
         .find_map(|name| properties.header(name)?.as_text().filter(|name| !name.is_empty()))
 }
 
 /// Whether a record names groups, and has never failed in `own`. After a replay, it can fail in a retry topic's group.
-pub fn is_of_other_group(properties: &Properties, own: &str) -> bool {
-    let has_failed_earlier = |mut record: RecordView<'_>| {
-        record.order.any(|header| {
+pub fn is_of_other_group(message: &Message, own: &str) -> bool {
+    let has_failed_earlier = |record: &KafkaMetadata| {
+        record.order().any(|header| {
             header.value == OrderedValue::Earlier(Some(own.as_bytes()))
-                && columns(properties).any(|row| row.groups.contains(&header.name))
+                && columns(&message.origin).any(|row| row.groups.contains(&header.name))
         })
     };
-    consumer_group(properties).is_some_and(|last| last != own)
-        && !RecordView::of(properties).is_some_and(has_failed_earlier)
+    consumer_group(message).is_some_and(|last| last != own)
+        && !message.origin.kafka().is_some_and(has_failed_earlier)
 }
 
 /// When a record arrived in its dead-letter topic, in seconds since 1970. `None` if its writer has copied the timestamp
 /// of the failed record.
-pub fn failure_time(properties: &Properties) -> Option<u64> {
-    let millis = arrival_millis(properties)
-        .filter(|_| RecordView::of(properties).is_some_and(|record| !record.rows.is_ambiguous))?;
-    columns(properties).all(|row| !row.copies_timestamp).then_some(millis / 1_000)
+pub fn failure_time(Message { origin, properties, .. }: &Message) -> Option<u64> {
+    let record = origin.kafka().filter(|record| !record.rows.is_ambiguous)?;
+    let millis = arrival_millis(record, properties)?;
+    columns(origin).all(|row| !row.copies_timestamp).then_some(millis / 1_000)
 }
 
 /// Whether a dead letter only refers to the failed record. Its replay would publish an empty record.
-pub(crate) fn lacks_content(properties: &Properties) -> bool {
-    RecordView::of(properties).is_some_and(|record| record.key.is_none() && record.has_null_value)
-        && columns(properties).any(|row| row.may_omit_content)
+pub(crate) fn lacks_content(origin: &MessageOrigin) -> bool {
+    origin.kafka().is_some_and(|record| record.key.is_none() && record.has_null_value)
+        && columns(origin).any(|row| row.may_omit_content)
 }
 
 /// Whether a dead letter has the headers of the failed record, or else its key and value. That applies to the frameworks
 /// that record its partition. An application's own code may wrap the value, and drop the headers.
-pub(crate) fn is_faithful_copy(properties: &Properties) -> bool {
-    columns(properties).any(|row| row.partition.is_some_and(|name| properties.header(name).is_some()))
-        && !lacks_content(properties)
+pub(crate) fn is_faithful_copy(Message { origin, properties, .. }: &Message) -> bool {
+    columns(origin).any(|row| row.partition.is_some_and(|name| properties.header(name).is_some()))
+        && !lacks_content(origin)
 }
 
-/// The key of the failed record. Karafka has replaced it by the partition, and writes a null key as an empty string.
-pub(crate) fn original_key(properties: &Properties) -> Option<&[u8]> {
-    match columns(properties).find_map(|row| properties.header(row.key?)) {
-        Some(HeaderValue::Text(key)) => Some(key.as_slice()).filter(|key| !key.is_empty()),
-        _ => RecordView::of(properties)?.key,
+/// The key of the failed record.
+pub(crate) fn original_key(message: &Message) -> Option<&[u8]> {
+    key_in_header(message).unwrap_or(message.origin.ordering_key())
+}
+
+/// Karafka replaces the key by the partition, and records it in a header. It writes a null key as an empty string.
+pub(super) fn key_in_header(Message { origin, properties, .. }: &Message) -> Option<Option<&[u8]>> {
+    match columns(origin).find_map(|row| properties.header(row.key?))? {
+        HeaderValue::Text(key) => Some(Some(key.as_slice()).filter(|key| !key.is_empty())),
+        _ => None,
     }
 }
 
-pub(crate) fn replay_warning(properties: &Properties) -> Option<&'static str> {
-    let row =
-        columns(properties).find(|row| row.key.is_some_and(|name| properties.header(name).is_none()))?;
+pub(crate) fn replay_warning(Message { origin, properties, .. }: &Message) -> Option<&'static str> {
+    let row = columns(origin).find(|row| row.key.is_some_and(|name| properties.header(name).is_none()))?;
     let partition = properties.header(row.partition?)?.as_text()?;
-    (RecordView::of(properties)?.key? == partition.as_bytes()).then_some(
+    (origin.ordering_key()? == partition.as_bytes()).then_some(
 "Karafka has replaced some keys by their partition, and has not recorded them: check that the consumer reads no keys")
 }

@@ -12,19 +12,18 @@ mod tests;
 use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 
-pub use self::failure::{RecordSource, failure_time, is_of_other_group};
 pub(crate) use self::failure::{
     consumer_group, is_faithful_copy, lacks_content, original_key, replay_warning,
 };
+pub use self::failure::{failure_time, is_of_other_group};
 pub use self::origin::{RecordOrigin, ReplayedCopy, TopicPosition};
 pub(crate) use self::replay::{keep_origin, prepare_replay};
 pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, origin_millis, record_arrival};
 use crate::framework::{binary_number_bytes, match_record_rows};
 use crate::message::body::Compression;
-use crate::message::broker::RESERVED_HEADER;
-use crate::message::origin::kafka::{HeaderOrder, OrderedHeader, OrderedValue, set_rows};
-pub use crate::message::origin::kafka::{RecordPosition, RecordView, is_record};
-use crate::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::message::origin::{HeaderOrder, KafkaMetadata, OrderedHeader, OrderedValue};
+pub use crate::message::origin::{RecordPosition, RecordSource};
+use crate::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Properties};
 
 /// The header of a batch, and the longest encoding of a record's own lengths and deltas.
 const RECORD_OVERHEAD: usize = 61 + 36;
@@ -81,14 +80,14 @@ impl Record {
             timestamp: u64::try_from(self.timestamp).ok().map(|millis| millis / 1_000),
             ..Properties::default()
         };
-        let view = RecordView {
-            topic_id,
+        let record = KafkaMetadata {
+            topic_id: topic_id.to_owned(),
             position,
             timestamp: self.timestamp,
-            key: self.key.as_deref(),
+            key: self.key,
             has_null_value: self.value.is_none(),
-            order: HeaderOrder(&order),
-            ..RecordView::default()
+            packed_order: order,
+            ..KafkaMetadata::default()
         };
         let mut message = Message {
             routing_key: topic.to_owned(),
@@ -96,19 +95,22 @@ impl Record {
             body: self.value.unwrap_or_default(),
             ..Message::default()
         };
-        attach(&mut message, view);
+        attach(&mut message, record);
         message
     }
 }
 
 /// Makes a message a record. Its framework rows are matched here, and not again for each column.
-pub(crate) fn attach(message: &mut Message, view: RecordView<'_>) {
-    message.properties.headers.get_or_insert_default().insert(RESERVED_HEADER.to_owned(), view.to_header());
-    let rows = match_record_rows(message, view.order);
-    set_rows(&mut message.properties, rows);
+pub(crate) fn attach(message: &mut Message, record: KafkaMetadata) {
+    message.origin = MessageOrigin::Kafka(Box::new(record));
+    let rows = match_record_rows(message);
+    if let Some(record) = message.origin.kafka_mut() {
+        record.rows = rows;
+    }
 }
 
-/// Returns the last value of each name, and writes the rest to `order`.
+/// Returns the last value of each name, and writes the rest to `order`. A header without a name is only in `order`,
+/// where fingerprints and exports have it.
 fn to_table(headers: Vec<RecordHeader>, order: &mut Vec<u8>) -> HeaderTable {
     // The last header is read first. Reversing each entry, and then the whole, restores the order without a copy.
     let mut prepend = |header: OrderedHeader<'_>| {
@@ -119,7 +121,7 @@ fn to_table(headers: Vec<RecordHeader>, order: &mut Vec<u8>) -> HeaderTable {
     let mut table = HeaderTable::new();
     for RecordHeader { name, value } in headers.into_iter().rev() {
         match table.entry(name) {
-            Entry::Vacant(entry) if entry.key() != RESERVED_HEADER => {
+            Entry::Vacant(entry) if !entry.key().is_empty() => {
                 prepend(OrderedHeader { name: entry.key(), value: OrderedValue::Shown });
                 let shown = value.map_or(HeaderValue::Void, |bytes| to_header_value(entry.key(), bytes));
                 entry.insert(shown);
@@ -165,26 +167,26 @@ fn to_record_header((name, value): (String, HeaderValue)) -> RecordHeader {
 
 impl NewRecord {
     /// Added headers follow the original ones. A header that was removed loses its earlier values too.
-    pub fn from_parts(properties: Properties, body: Vec<u8>) -> Self {
-        let view = RecordView::of(&properties).unwrap_or_default();
-        let key = view.key.map(<[u8]>::to_vec);
-        let is_null = view.has_null_value && body.is_empty();
-        let order = view.order.0.to_vec();
-        let reserved_headers = usize::from(is_record(&properties));
+    pub fn from_parts(origin: MessageOrigin, properties: Properties, body: Vec<u8>) -> Self {
+        let KafkaMetadata { key, has_null_value, packed_order, .. } = match origin {
+            MessageOrigin::Kafka(record) => *record,
+            _ => KafkaMetadata::default(),
+        };
+        let is_null = has_null_value && body.is_empty();
         let mut table = properties.headers.unwrap_or_default();
         let mut headers = Vec::with_capacity(table.len());
-        for OrderedHeader { name, value } in HeaderOrder(&order) {
+        for OrderedHeader { name, value } in HeaderOrder(&packed_order) {
             match value {
-                OrderedValue::Shown if name != RESERVED_HEADER => {
+                OrderedValue::Shown => {
                     headers.extend(table.remove_entry(name).map(to_record_header));
                 }
-                OrderedValue::Earlier(value) if table.contains_key(name) => {
+                OrderedValue::Earlier(value) if name.is_empty() || table.contains_key(name) => {
                     headers.push(RecordHeader { name: name.to_owned(), value: value.map(<[u8]>::to_vec) });
                 }
                 _ => {}
             }
         }
-        headers.extend(table.into_iter().skip(reserved_headers).map(to_record_header));
+        headers.extend(table.into_iter().map(to_record_header));
         Self { key, value: (!is_null).then_some(body), headers }
     }
 
@@ -197,22 +199,27 @@ impl NewRecord {
 }
 
 /// An upper bound for the size of an uncompressed batch with only the record of this message.
-pub fn record_size(properties: &Properties, body_bytes: usize) -> usize {
-    let view = RecordView::of(properties).unwrap_or_default();
+pub fn record_size(origin: &MessageOrigin, properties: &Properties, body_bytes: usize) -> usize {
     let shown =
-        properties.shown_headers().map(|(name, value)| header_size(name, to_bytes(name, value).as_deref()));
-    let earlier = view.order.map(|header| match header.value {
-        OrderedValue::Earlier(value) if properties.header(header.name).is_some() => {
-            header_size(header.name, value)
-        }
-        _ => 0,
-    });
-    RECORD_OVERHEAD + view.key.map_or(0, <[u8]>::len) + body_bytes + shown.chain(earlier).sum::<usize>()
+        properties.iter_headers().map(|(name, value)| header_size(name, to_bytes(name, value).as_deref()));
+    let earlier =
+        origin.kafka().into_iter().flat_map(KafkaMetadata::order).map(|header| match header.value {
+            OrderedValue::Earlier(value)
+                if header.name.is_empty() || properties.header(header.name).is_some() =>
+            {
+                header_size(header.name, value)
+            }
+            _ => 0,
+        });
+    RECORD_OVERHEAD
+        + origin.ordering_key().map_or(0, <[u8]>::len)
+        + body_bytes
+        + shown.chain(earlier).sum::<usize>()
 }
 
 /// The size that must fit into `max.message.bytes`. A large record is published with gzip if it does not fit otherwise.
-pub fn smallest_size(properties: &Properties, body: &[u8]) -> usize {
-    let plain = record_size(properties, body.len());
+pub fn smallest_size(origin: &MessageOrigin, properties: &Properties, body: &[u8]) -> usize {
+    let plain = record_size(origin, properties, body.len());
     let compressed = (plain >= MIN_COMPRESSED_BYTES).then(|| Compression::Gzip.compress(body).ok()).flatten();
     // The batch is compressed as a whole, which can shift the result a little.
     compressed.map_or(plain, |value| plain.min(plain - body.len() + value.len() + value.len() / 100))

@@ -5,15 +5,14 @@
 
 use std::fmt;
 
-use super::failure::RecordSource;
 use super::rewrite::{ARRIVAL_TIMESTAMP, origin_millis, read_offset, read_partition};
-use super::{Record, RecordPosition, RecordView};
+use super::{Record, RecordPosition, RecordSource};
 use crate::framework::{
     self, FrameworkColumn, FrameworkFormat, FrameworkTable, HeaderPlacement, newest_value, record_rows,
 };
 use crate::kafka::names::leads_to;
 use crate::message::header_types::read_integer;
-use crate::message::origin::kafka::OrderedValue;
+use crate::message::origin::OrderedValue;
 use crate::message::replay_header as header;
 use crate::message::{HeaderValue, Message, Properties};
 
@@ -61,12 +60,13 @@ pub struct RecordOrigin {
 
 impl RecordOrigin {
     pub fn of(message: &Message, frameworks: &FrameworkTable) -> Self {
-        let properties = &message.properties;
+        let Message { origin, properties, .. } = message;
         let text = |name| properties.header(name).and_then(HeaderValue::as_text);
-        let topic = framework::work_queue(message, frameworks).or_else(|| RecordSource::of(properties).topic);
+        let topic =
+            framework::work_queue(message, frameworks).or_else(|| RecordSource::of(origin, properties).topic);
         let in_topic = |position| TopicPosition { topic: topic.clone().unwrap_or_default(), position };
         let last = read_last_position(message, frameworks).map(in_topic);
-        let arrival_millis = origin_millis(properties);
+        let arrival_millis = origin.kafka().and_then(|record| origin_millis(record, properties));
         let carried = text(ORIGIN_POSITION).and_then(TopicPosition::parse);
         // Released versions have recorded only the work topic.
         let replay = message.properties.header(header::COUNT).and_then(read_integer).unwrap_or_default();
@@ -78,12 +78,12 @@ impl RecordOrigin {
             let arrival = text(ORIGIN_ARRIVAL).and_then(RecordPosition::from_id);
             return Self { first: carried, last, arrival, arrival_millis, replay };
         }
-        let earlier = topic.as_ref().and_then(|topic| read_first_position(properties, frameworks, topic));
+        let earlier = topic.as_ref().and_then(|topic| read_first_position(message, frameworks, topic));
         let is_restored = properties.header(ARRIVAL_TIMESTAMP).is_some();
         Self {
             first: earlier.or_else(|| last.clone()),
             last,
-            arrival: RecordView::of(properties).filter(|_| !is_restored).map(|record| record.position),
+            arrival: origin.kafka().filter(|_| !is_restored).map(|record| record.position),
             arrival_millis,
             replay: 0,
         }
@@ -100,59 +100,55 @@ impl RecordOrigin {
 }
 
 fn read_last_position(message: &Message, frameworks: &FrameworkTable) -> Option<RecordPosition> {
-    let properties = &message.properties;
+    let Message { origin, properties, .. } = message;
     let custom = || {
         let partition = frameworks.custom_value(message, FrameworkColumn::Partition);
         Some(RecordPosition {
             offset: read_offset(&*frameworks.custom_value(message, FrameworkColumn::Offset)?)?,
             partition: partition
                 .and_then(|value| read_partition(&value))
-                .or_else(|| RecordSource::of(properties).partition)?,
+                .or_else(|| RecordSource::of(origin, properties).partition)?,
         })
     };
     let of_row = |row: &FrameworkFormat| {
         let columns = row.record?;
         Some(RecordPosition {
-            partition: read_partition(&*newest_value(properties, columns.partition?)?)?,
-            offset: read_offset(&*newest_value(properties, columns.offset?)?)?,
+            partition: read_partition(&*newest_value(origin, properties, columns.partition?)?)?,
+            offset: read_offset(&*newest_value(origin, properties, columns.offset?)?)?,
         })
     };
     // A framework's offset belongs to its own topic, which the user's row can contradict.
     let names_other_topic =
         frameworks.custom_text(message, FrameworkColumn::WorkQueue).is_some_and(|topic| {
-            RecordSource::of(properties).topic.is_some_and(|of_framework| of_framework != topic)
+            RecordSource::of(origin, properties).topic.is_some_and(|of_framework| of_framework != topic)
         });
-    custom().or_else(|| record_rows(properties).filter(|_| !names_other_topic).find_map(of_row))
+    custom().or_else(|| record_rows(origin).filter(|_| !names_other_topic).find_map(of_row))
 }
 
 /// An application that repeats a dead letter itself, or sends it through a retry topic, can leave the origin of each
 /// failure in the headers. `topic` is that of the last failure.
-fn read_first_position(
-    properties: &Properties,
-    frameworks: &FrameworkTable,
-    topic: &str,
-) -> Option<TopicPosition> {
+fn read_first_position(message: &Message, frameworks: &FrameworkTable, topic: &str) -> Option<TopicPosition> {
     let custom = || {
         let [work_queue, partition, offset] =
             [FrameworkColumn::WorkQueue, FrameworkColumn::Partition, FrameworkColumn::Offset]
                 .map(|column| frameworks.custom_header(column));
-        read_first_failure(properties, |name| Some(name) == work_queue, [partition?, offset?], topic)
+        read_first_failure(message, |name| Some(name) == work_queue, [partition?, offset?], topic)
     };
     let of_row = |row: &FrameworkFormat| {
         let columns = row.record.filter(|columns| columns.placement == HeaderPlacement::Appended)?;
         let names_topic = |name: &str| row.work_queue.iter().any(|location| location.is_in_header(name));
-        read_first_failure(properties, names_topic, [columns.partition?, columns.offset?], topic)
+        read_first_failure(message, names_topic, [columns.partition?, columns.offset?], topic)
     };
-    custom().or_else(|| record_rows(properties).find_map(of_row))
+    custom().or_else(|| record_rows(&message.origin).find_map(of_row))
 }
 
 fn read_first_failure(
-    properties: &Properties,
+    message: &Message,
     names_topic: impl Fn(&str) -> bool,
     [partition, offset]: [&str; 2],
     last_topic: &str,
 ) -> Option<TopicPosition> {
-    let earlier = RecordView::of(properties)?.order.filter_map(|header| match header.value {
+    let earlier = message.origin.kafka()?.order().filter_map(|header| match header.value {
         OrderedValue::Earlier(value) => Some((header.name, value?)),
         OrderedValue::Shown => None,
     });

@@ -1,14 +1,13 @@
 //! Turns a dead letter into the record that has failed.
 
-use super::failure::{RecordSource, original_key};
+use super::RecordSource;
+use super::failure::key_in_header;
 use super::origin::{REPLAYED_TO, RecordOrigin};
 use super::rewrite::{ARRIVAL_TIMESTAMP, ORIGIN_PARTITION, ORIGIN_TIMESTAMP, keep_timestamp, read_partition};
 use crate::framework::{
     FrameworkColumn, FrameworkFormat, FrameworkTable, all_record_rows, is_deserialization_header, record_rows,
 };
-use crate::message::broker::RESERVED_HEADER;
-use crate::message::origin::kafka::RecordView;
-use crate::message::{Message, Properties};
+use crate::message::Message;
 
 /// Records where a dead letter has failed, before the headers of its failure are removed.
 pub(crate) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
@@ -21,12 +20,12 @@ fn keep_custom_source(message: &mut Message, frameworks: &FrameworkTable) {
     let topic = frameworks.custom_text(message, FrameworkColumn::WorkQueue);
     let partition =
         frameworks.custom_value(message, FrameworkColumn::Partition).and_then(|value| read_partition(&value));
-    let properties = &mut message.properties;
+    let Message { origin, properties, .. } = message;
     properties.headers.get_or_insert_default().remove(ORIGIN_PARTITION);
     if topic.is_none() && partition.is_none() {
         return;
     }
-    let mut source = RecordSource::of(properties);
+    let mut source = RecordSource::of(origin, properties);
     if topic.is_some() && source.topic.is_some() && source.topic != topic {
         source = RecordSource::default();
     }
@@ -35,22 +34,22 @@ fn keep_custom_source(message: &mut Message, frameworks: &FrameworkTable) {
         partition: partition.or(source.partition),
         group: source.group,
     };
-    let reserved =
-        RecordView { kept_source: &source.to_items(), ..RecordView::of(properties).unwrap_or_default() }
-            .to_header();
+    if let Some(record) = origin.kafka_mut() {
+        record.kept_source = Some(source);
+    }
     let headers = properties.headers.get_or_insert_default();
-    headers.insert(RESERVED_HEADER.to_owned(), reserved);
     headers.extend(partition.map(|number| (ORIGIN_PARTITION.to_owned(), number.to_string().as_str().into())));
 }
 
 /// Removes the headers of all failures, because processors pass them on, and writers only add to them. In a retry topic
 /// a record keeps the origin of its last failure, without which that topic would become its work topic.
-pub(crate) fn prepare_replay(properties: &mut Properties, target: &str, with_retries: bool) {
-    keep_timestamp(properties, ORIGIN_TIMESTAMP);
-    let source = RecordSource::of(properties);
+pub(crate) fn prepare_replay(message: &mut Message, target: &str, with_retries: bool) {
+    let replaced_key = key_in_header(message).map(|key| key.map(<[u8]>::to_vec));
+    let Message { origin, properties, .. } = message;
+    let source = RecordSource::of(origin, properties);
     let keeps_origin = source.topic.as_ref().is_some_and(|topic| topic != target);
-    let current = Vec::from_iter(record_rows(properties));
-    let writers = Vec::from_iter(all_record_rows(properties));
+    let current = Vec::from_iter(record_rows(origin));
+    let writers = Vec::from_iter(all_record_rows(origin));
     let is_removed = |name: &str| {
         if writers.iter().any(|row| has_retry_progress_in(row, name)) {
             return with_retries || !current.iter().any(|row| has_retry_progress_in(row, name));
@@ -61,13 +60,15 @@ pub(crate) fn prepare_replay(properties: &mut Properties, target: &str, with_ret
             || is_deserialization_header(name)
             || !is_kept && writers.iter().any(|row| is_written_by(row, name))
     };
-    let view = RecordView::of(properties).unwrap_or_default();
-    let reserved =
-        RecordView { key: original_key(properties), kept_source: &source.to_items(), ..view }.to_header();
+    let Some(record) = origin.kafka_mut() else { return };
+    keep_timestamp(record, properties, ORIGIN_TIMESTAMP);
+    record.kept_source = Some(source);
+    if let Some(key) = replaced_key {
+        record.key = key;
+    }
     let headers = properties.headers.get_or_insert_default();
     headers.retain(|name, _| !is_removed(name));
     headers.insert(REPLAYED_TO.to_owned(), target.into());
-    headers.insert(RESERVED_HEADER.to_owned(), reserved);
 }
 
 fn is_written_by(row: &FrameworkFormat, header: &str) -> bool {

@@ -70,7 +70,7 @@ fn replay(message: Message, on_failure: FailureHandling) -> Option<NewRecord> {
     let wire = Wire { frame_max: 0, max_body: Some(1_000) };
     let outgoing =
         rewrite(message, to, Purpose::Replay, &rewriting, wire, REPLAYED_AT.cast_unsigned()).ok()?;
-    Some(NewRecord::from_parts(outgoing.properties, outgoing.body))
+    Some(NewRecord::from_parts(outgoing.origin, outgoing.properties, outgoing.body))
 }
 
 /// The dead letter that a writer makes of a published record.
@@ -102,7 +102,7 @@ proptest! {
         let restored = ExportReader::new(1, false).read_line(line.as_bytes()).unwrap().message;
         prop_assert_eq!(&restored, &message);
         let Record { key, value, headers, .. } = record;
-        prop_assert_eq!(NewRecord::from_parts(restored.properties, restored.body), NewRecord { key, value, headers });
+        prop_assert_eq!(NewRecord::from_parts(restored.origin, restored.properties, restored.body), NewRecord { key, value, headers });
     }
 
     #[test]
@@ -175,7 +175,7 @@ fn row_reads_the_headers_of_its_writer(#[case] prefix: &str, #[case] text: &str,
     let message = read(record);
     let queues = PipelineQueues::default();
     let context = FailureContext::built_in(&queues);
-    let source = RecordSource::of(&message.properties);
+    let source = RecordSource::of(&message.origin, &message.properties);
     assert_eq!(context.return_queue(&message), source.topic);
     let found = [
         TABLE.error_type(&message),
@@ -193,7 +193,7 @@ fn row_reads_the_headers_of_its_writer(#[case] prefix: &str, #[case] text: &str,
 #[test]
 fn headers_of_kafka_writers_stay_application_headers_in_an_amqp_message() {
     let mut bridged = read(record("kafka_dlt-exception-stacktrace=TRACE kafka_dlt-original-topic=t"));
-    bridged.properties.headers.as_mut().unwrap().remove(RESERVED_HEADER);
+    bridged.origin = MessageOrigin::RabbitMq;
     let plain = Message { routing_key: bridged.routing_key.clone(), ..Message::default() };
     let queues = PipelineQueues::default();
     let context = FailureContext::built_in(&queues);
@@ -224,8 +224,8 @@ fn suggested_row_gives_a_replay_its_partition(#[case] text: &str, #[case] wanted
     let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
     assert_eq!(context.return_queue(&message).as_deref(), Some("orders"));
     ConsumerPreparation { context, keep_expiration: false, now: 0 }.prepare(&mut message);
-    assert_eq!(RecordSource::of(&message.properties).partition, wanted);
-    assert_eq!(message.properties.shown_headers().find(|(name, _)| name.starts_with("src.")), None);
+    assert_eq!(RecordSource::of(&message.origin, &message.properties).partition, wanted);
+    assert_eq!(message.properties.iter_headers().find(|(name, _)| name.starts_with("src.")), None);
 }
 
 #[test]
@@ -294,7 +294,8 @@ fn second_failure_has_its_own_cause_and_time() {
 #[test]
 fn failure_time_survives_a_restore_and_is_unknown_for_connect() {
     let message = read(record("CC=boss"));
-    let restored = fail_again(NewRecord::from_parts(restore(&message, "orders-dlt", ""), message.body), "");
+    let properties = restore(&message, "orders-dlt", "");
+    let restored = fail_again(NewRecord::from_parts(message.origin, properties, message.body), "");
     assert_eq!(TABLE.recorded_time(&restored), Some(1_767_312_000));
     assert!(restored.properties.header("CC").is_some());
     assert_eq!(TABLE.recorded_time(&read(record("__connect.errors.topic=t"))), None);
@@ -317,7 +318,10 @@ fn edit_replaces_all_values_of_a_header() {
     let mut message = read(record("a=1 b=1 c=1 a=2 b=2 c=2"));
     let changes = [("a".to_owned(), Some("3".to_owned())), ("b".to_owned(), None)];
     MessageEdit { headers: changes.into(), ..MessageEdit::default() }.apply(&mut message).unwrap();
-    assert_eq!(NewRecord::from_parts(message.properties, message.body).headers, headers("c=1 a=3 c=2"));
+    assert_eq!(
+        NewRecord::from_parts(message.origin, message.properties, message.body).headers,
+        headers("c=1 a=3 c=2")
+    );
 }
 
 fn counter_after_moving(letters: &[Message]) -> ReturnCounter {
@@ -358,7 +362,10 @@ fn returns_are_counted_in_any_order_even_without_the_replay_headers() {
     let letters = ["a", "b", "c"].map(|key| read(Record { key: Some(key.into()), ..record("") }));
     let mut counter = counter_after_moving(&letters);
     let [with_headers, without_headers, older_copy] = letters;
-    counter.add(fail_again(NewRecord::from_parts(without_headers.properties, without_headers.body), ""));
+    counter.add(fail_again(
+        NewRecord::from_parts(without_headers.origin, without_headers.properties, without_headers.body),
+        "",
+    ));
     counter.add(older_copy);
     counter.add(fail_again(replay(with_headers, FailureHandling::Retry).unwrap(), ""));
     assert_eq!((counter.returned, counter.unidentified), (2, 0));

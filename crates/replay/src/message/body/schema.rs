@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::message::origin::kafka::{RecordView, set_schema};
 use crate::message::{HeaderValue, Message};
 
 const ID_HEADER: &str = "__value_schema_id";
@@ -36,17 +35,6 @@ pub enum SchemaFailure {
     TooLarge,
 }
 
-impl SchemaFailure {
-    const OF_FETCHING: [Self; 6] = [
-        Self::Unreachable,
-        Self::NotAllowed,
-        Self::Refused,
-        Self::Unknown,
-        Self::InvalidSchema,
-        Self::TooMany,
-    ];
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SchemaId {
     Number(u32),
@@ -64,7 +52,7 @@ pub struct FramedBody<'a> {
 
 impl<'a> FramedBody<'a> {
     pub fn of(message: &'a Message) -> Option<Self> {
-        RecordView::of(&message.properties).filter(|record| !record.has_null_value)?;
+        message.origin.kafka().filter(|record| !record.has_null_value)?;
         let mut payload = message.body.as_slice();
         if let Some(HeaderValue::Text(header)) = message.properties.header(ID_HEADER) {
             let mut rest = header.as_slice();
@@ -127,11 +115,13 @@ pub fn keep(hash: SchemaHash, decoder: Arc<dyn SchemaDecoder>, source_bytes: usi
 
 /// Records the result of fetching a message's schema. The fingerprint stays the same.
 pub fn mark(message: &mut Message, schema: Result<SchemaHash, SchemaFailure>) {
-    set_schema(&mut message.properties, schema.map_or_else(|failure| vec![failure as u8], Vec::from));
+    if let Some(record) = message.origin.kafka_mut() {
+        record.schema = Some(schema);
+    }
 }
 
 pub(crate) fn has_schema(message: &Message) -> bool {
-    RecordView::of(&message.properties).is_some_and(|record| !record.schema.is_empty())
+    message.origin.kafka().is_some_and(|record| record.schema.is_some())
 }
 
 pub struct SchemaBody {
@@ -141,14 +131,9 @@ pub struct SchemaBody {
 
 /// `None` for a message that is not marked.
 pub fn decode(message: &Message) -> Result<Option<SchemaBody>, SchemaFailure> {
-    let decoder = match RecordView::of(&message.properties).map(|record| record.schema) {
-        None | Some([]) => return Ok(None),
-        Some([code]) => {
-            let failure = SchemaFailure::OF_FETCHING.into_iter().find(|failure| *failure as u8 == *code);
-            return Err(failure.unwrap_or(SchemaFailure::InvalidSchema));
-        }
-        Some(hash) => kept_schemas().decoders.get(hash).cloned().ok_or(SchemaFailure::TooMany)?,
-    };
+    let Some(fetched) = message.origin.kafka().and_then(|record| record.schema) else { return Ok(None) };
+    let hash = fetched?;
+    let decoder = kept_schemas().decoders.get(&hash).cloned().ok_or(SchemaFailure::TooMany)?;
     let body = FramedBody::of(message).ok_or(SchemaFailure::Mismatch)?;
     // Libraries trust their descriptors, and these come from a registry.
     let json = catch_unwind(AssertUnwindSafe(|| decoder.to_json(body)))

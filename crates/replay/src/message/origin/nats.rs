@@ -1,24 +1,44 @@
-//! The parts of a dead letter for which a message has no field.
+//! The parts of a dead letter on NATS for which a message has no field.
 
-use crate::message::broker::BrokerKind;
-use crate::message::origin::nats_time::NatsTime;
-use crate::message::{HeaderValue, Properties};
-use crate::nats::format::AdvisoryKind;
+use serde::{Deserialize, Serialize};
 
-const ITEMS: usize = 4;
+use super::nats_time::NatsTime;
 
-/// The content of the reserved header.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct NatsView<'a> {
+/// Why the server has reported that a consumer has given up a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdvisoryKind {
+    /// The message has used up its deliveries.
+    #[serde(rename = "max_deliver", alias = "io.nats.jetstream.advisory.v1.max_deliver")]
+    Exhausted,
+    #[serde(rename = "terminated", alias = "io.nats.jetstream.advisory.v1.terminated")]
+    Terminated,
+}
+
+impl AdvisoryKind {
+    /// The broker's reason for the dead letter.
+    pub fn reason(self) -> &'static str {
+        match self {
+            Self::Exhausted => "max_deliver",
+            Self::Terminated => "terminated",
+        }
+    }
+
+    pub(crate) fn from_reason(reason: &str) -> Option<Self> {
+        [Self::Exhausted, Self::Terminated].into_iter().find(|kind| kind.reason() == reason)
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NatsMetadata {
     /// `STREAM.CONSUMER` of the dead-letter queue that it was read from. Empty for an application's own stream,
     /// where `subject` is that of the dead letter until a replay prepares it.
-    pub work_queue: &'a str,
+    pub work_queue: String,
     /// Its position in the dead-letter stream.
     pub sequence: u64,
     /// When it arrived in the dead-letter stream.
     pub stored_at: NatsTime,
     /// The subject of the failed message; empty if unknown. A consumer's own copy can name any subject.
-    pub subject: &'a str,
+    pub subject: String,
     pub failed_at: NatsTime,
     /// `None` for a consumer's own copy, which also lacks the following fields.
     pub kind: Option<AdvisoryKind>,
@@ -28,48 +48,8 @@ pub struct NatsView<'a> {
     pub deliveries: Option<u64>,
 }
 
-impl<'a> NatsView<'a> {
-    /// `None` for a message that is not from NATS.
-    #[inline]
-    pub fn of(properties: &'a Properties) -> Option<Self> {
-        let items: &[HeaderValue; ITEMS] = BrokerKind::Nats.reserved_items(properties)?.try_into().ok()?;
-        let [work_queue, subject, kind, HeaderValue::Array(numbers)] = items else { return None };
-        let numbers: &[HeaderValue; 6] = numbers.as_slice().try_into().ok()?;
-        let [sequence, stored_at, failed_at, stream_sequence, published_at, deliveries] =
-            numbers.each_ref().map(|item| match item {
-                HeaderValue::I64(number) => Some(number.cast_unsigned()),
-                _ => None,
-            });
-        Some(Self {
-            work_queue: work_queue.as_text()?,
-            sequence: sequence?,
-            stored_at: NatsTime(stored_at?),
-            subject: subject.as_text()?,
-            failed_at: NatsTime(failed_at?),
-            kind: kind.as_text().and_then(AdvisoryKind::from_reason),
-            stream_sequence,
-            published_at: published_at.map(NatsTime),
-            deliveries,
-        })
-    }
-
-    pub(crate) fn to_header(self) -> HeaderValue {
-        let numbers = [
-            Some(self.sequence),
-            Some(self.stored_at.0),
-            Some(self.failed_at.0),
-            self.stream_sequence,
-            self.published_at.map(|time| time.0),
-            self.deliveries,
-        ];
-        let to_item =
-            |number: Option<u64>| number.map(u64::cast_signed).map_or(HeaderValue::Void, HeaderValue::I64);
-        let items: [HeaderValue; ITEMS] = [
-            HeaderValue::Short(self.work_queue.to_owned()),
-            HeaderValue::Short(self.subject.to_owned()),
-            self.kind.map_or(HeaderValue::Void, |kind| HeaderValue::Short(kind.reason().to_owned())),
-            HeaderValue::Array(numbers.map(to_item).into()),
-        ];
-        BrokerKind::Nats.to_reserved_header(items)
+impl NatsMetadata {
+    pub fn is_of_application_stream(&self) -> bool {
+        self.work_queue.is_empty()
     }
 }

@@ -1,4 +1,4 @@
-//! The server's timestamps.
+//! The timestamps of a NATS server.
 
 use std::fmt;
 

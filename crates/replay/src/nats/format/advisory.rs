@@ -1,32 +1,9 @@
 //! The server's report that a consumer has given up a message.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::names::ConsumerName;
-use crate::message::origin::nats_time::NatsTime;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum AdvisoryKind {
-    /// The message has used up its deliveries.
-    #[serde(rename = "max_deliver", alias = "io.nats.jetstream.advisory.v1.max_deliver")]
-    Exhausted,
-    #[serde(rename = "terminated", alias = "io.nats.jetstream.advisory.v1.terminated")]
-    Terminated,
-}
-
-impl AdvisoryKind {
-    /// The broker's reason for the dead letter.
-    pub fn reason(self) -> &'static str {
-        match self {
-            Self::Exhausted => "max_deliver",
-            Self::Terminated => "terminated",
-        }
-    }
-
-    pub(crate) fn from_reason(reason: &str) -> Option<Self> {
-        [Self::Exhausted, Self::Terminated].into_iter().find(|kind| kind.reason() == reason)
-    }
-}
+use crate::message::origin::{AdvisoryKind, NatsTime};
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Advisory {

@@ -6,8 +6,8 @@ use super::headers::{NatsHeaders, PublishRefusal, is_server_header};
 use super::settings::{StreamConfig, StreamRetention};
 use super::stored::{NewStreamMessage, StoredMessage};
 use crate::kafka::names::is_dead_letter_name;
-use crate::message::origin::nats::NatsView;
-use crate::message::{Message, Properties};
+use crate::message::origin::NatsMetadata;
+use crate::message::{Message, MessageOrigin, Properties};
 
 /// A restored message has its `Nats-Msg-Id` in this header, which the server ignores.
 const RESTORED_ID: &str = "Redrive-Original-Nats_Msg_Id";
@@ -51,24 +51,18 @@ impl StreamConfig {
 
 impl StoredMessage {
     pub fn into_application_message(self) -> Message {
-        let view = NatsView {
+        let nats = NatsMetadata {
             sequence: self.sequence,
             stored_at: self.time,
-            subject: &self.subject,
+            subject: self.subject,
             failed_at: self.time,
-            ..NatsView::default()
+            ..NatsMetadata::default()
         };
         let mut headers = read_headers(self.headers);
         if let Some(id) = headers.remove(RESTORED_ID) {
             headers.entry(MESSAGE_ID.to_owned()).or_insert(id);
         }
-        to_message(view, headers, self.body)
-    }
-}
-
-impl NatsView<'_> {
-    pub fn is_of_application_stream(self) -> bool {
-        self.work_queue.is_empty()
+        to_message(nats, headers, self.body)
     }
 }
 
@@ -76,15 +70,16 @@ impl NewStreamMessage {
     /// It has no headers for the server, so the stream never drops it as a duplicate.
     pub fn restored_to_application(
         stream: &StreamConfig,
+        origin: &MessageOrigin,
         properties: &Properties,
         body: Vec<u8>,
         max_bytes: usize,
     ) -> Result<Self, PublishRefusal> {
-        let view = NatsView::of(properties)
-            .filter(|view| view.is_of_application_stream() && stream.captures(view.subject));
-        let subject = view.ok_or(PublishRefusal::OtherStream)?.subject.to_owned();
+        let nats =
+            origin.nats().filter(|nats| nats.is_of_application_stream() && stream.captures(&nats.subject));
+        let subject = nats.ok_or(PublishRefusal::OtherStream)?.subject.clone();
         let mut headers = NatsHeaders::default();
-        for (name, value) in properties.shown_headers().filter(|(name, _)| !is_server_header(name)) {
+        for (name, value) in properties.iter_headers().filter(|(name, _)| !is_server_header(name)) {
             headers.push_values(name, value)?;
         }
         if let Some(id) = properties.header(MESSAGE_ID) {

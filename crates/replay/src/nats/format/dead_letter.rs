@@ -8,16 +8,14 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::advisory::{Advisory, AdvisoryKind};
+use super::advisory::Advisory;
 use super::dead_letter_subject::DeadLetterAuthor;
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header, line_overhead};
 use super::names::ConsumerName;
 use super::stored::{NewStreamMessage, StoredMessage};
 use super::subject::may_be_altered;
-use crate::message::broker::RESERVED_HEADER;
-use crate::message::origin::nats::NatsView;
-use crate::message::origin::nats_time::NatsTime;
-use crate::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::message::origin::{AdvisoryKind, NatsMetadata, NatsTime};
+use crate::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Properties};
 
 /// The header of a [`Message`] with the reason of `term`. No producer can send a name with a colon.
 pub(crate) const TERM_REASON: &str = "term:reason";
@@ -87,26 +85,27 @@ impl NewStreamMessage {
     pub fn restored(
         name: &ConsumerName,
         random_id: u128,
+        origin: &MessageOrigin,
         properties: &Properties,
         body: Vec<u8>,
         max_bytes: usize,
     ) -> Result<Self, PublishRefusal> {
-        let view = NatsView::of(properties).ok_or(PublishRefusal::Subject)?;
+        let nats = origin.nats().ok_or(PublishRefusal::Subject)?;
         let mut headers = NatsHeaders::default();
         let mut reason = None;
-        for (name, value) in properties.shown_headers() {
+        for (name, value) in properties.iter_headers() {
             match value.as_text() {
                 Some(text) if name == TERM_REASON => reason = Some(text),
                 _ => headers.push_values(&to_stored_name(name), value)?,
             }
         }
         let failure = StoredFailure {
-            subject: view.subject.to_owned(),
-            failed_at: view.failed_at,
-            reason: view.kind,
-            stream_sequence: view.stream_sequence,
-            published_at: view.published_at,
-            deliveries: view.deliveries,
+            subject: nats.subject.clone(),
+            failed_at: nats.failed_at,
+            reason: nats.kind,
+            stream_sequence: nats.stream_sequence,
+            published_at: nats.published_at,
+            deliveries: nats.deliveries,
         };
         Self { subject: name.restored_subject(random_id), headers, body }
             .with_failure(&failure, reason, max_bytes)
@@ -181,18 +180,18 @@ impl StoredMessage {
             };
             (StoredFailure { subject, failed_at: self.time, ..StoredFailure::default() }, headers)
         });
-        let view = NatsView {
-            work_queue: &name.work_queue(),
+        let nats = NatsMetadata {
+            work_queue: name.work_queue(),
             sequence: self.sequence,
             stored_at: self.time,
-            subject: &failure.subject,
+            subject: failure.subject,
             failed_at: failure.failed_at,
             kind: failure.reason,
             stream_sequence: failure.stream_sequence,
             published_at: failure.published_at,
             deliveries: failure.deliveries,
         };
-        to_message(view, headers, self.body)
+        to_message(nats, headers, self.body)
     }
 }
 
@@ -228,9 +227,8 @@ fn to_table(headers: &NatsHeaders, rename: impl Fn(&str) -> Option<String>) -> H
     table
 }
 
-/// The routing key is the subject. The properties repeat what the view and the headers contain.
-pub(crate) fn to_message(view: NatsView<'_>, mut headers: HeaderTable, body: Vec<u8>) -> Message {
-    headers.insert(RESERVED_HEADER.to_owned(), view.to_header());
+/// The routing key is the subject. The properties repeat what the metadata and the headers contain.
+pub(crate) fn to_message(nats: NatsMetadata, headers: HeaderTable, body: Vec<u8>) -> Message {
     let in_any_case = |wanted: &str| {
         let (_, value) = headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted))?;
         value.printed()
@@ -240,11 +238,18 @@ pub(crate) fn to_message(view: NatsView<'_>, mut headers: HeaderTable, body: Vec
         content_type: in_any_case("Content-Type"),
         content_encoding: in_any_case("Content-Encoding"),
         message_id: headers.get(id_header).and_then(HeaderValue::printed),
-        timestamp: view.published_at.map(NatsTime::seconds),
+        timestamp: nats.published_at.map(NatsTime::seconds),
         headers: Some(headers),
         ..Properties::default()
     };
-    Message { routing_key: view.subject.to_owned(), properties, body, ..Message::default() }
+    let routing_key = nats.subject.clone();
+    Message {
+        origin: MessageOrigin::Nats(Box::new(nats)),
+        routing_key,
+        properties,
+        body,
+        ..Message::default()
+    }
 }
 
 /// Consumers copy Redrive's headers to follow-up messages, but those need an id of their own.

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::advisory::{Advisory, AdvisoryKind};
+use super::advisory::Advisory;
 use super::rewinds::SourceRewinds;
 use super::settings::{ConsumerInfo, StreamInfo};
 use crate::count::Count;
-use crate::message::origin::nats_time::NatsTime;
+use crate::message::origin::{AdvisoryKind, NatsTime};
 
 const MAX_LISTED_UNCOPYABLE: usize = 10;
 /// As long as the alert `RedriveMessagesNotCollected` fires.

@@ -24,7 +24,7 @@ mod transform;
 mod version;
 
 pub use self::account::AccountInfo;
-pub use self::advisory::{Advisory, AdvisoryKind};
+pub use self::advisory::Advisory;
 pub use self::application_stream::may_name_failures;
 pub(crate) use self::dead_letter::{TERM_REASON, to_message};
 pub use self::dead_letter_subject::DeadLetterAuthor;
@@ -36,5 +36,4 @@ pub use self::stored::{NewStreamMessage, StoredMessage};
 pub use self::subject::is_literal_subject;
 pub(crate) use self::subject::{subject_matches, subjects_overlap};
 pub use self::version::NatsVersion;
-pub use crate::message::origin::nats::NatsView;
-pub use crate::message::origin::nats_time::NatsTime;
+pub use crate::message::origin::{AdvisoryKind, NatsTime};

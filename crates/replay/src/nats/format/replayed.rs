@@ -6,9 +6,8 @@ use super::dead_letter::{MESSAGE_ID, ORIGIN_MESSAGE_ID, REPLAY_ID_PREFIX, TERM_R
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header, is_valid_header};
 use super::stored::NewStreamMessage;
 use super::subject::{is_literal_subject, may_be_altered};
-use crate::message::origin::nats::NatsView;
-use crate::message::origin::nats_time::NatsTime;
-use crate::message::{HeaderValue, Properties};
+use crate::message::origin::{NatsMetadata, NatsTime};
+use crate::message::{HeaderValue, MessageOrigin, Properties};
 
 /// The producer's subject, for a consumer that receives replays on `replaySubject`.
 const ORIGIN_SUBJECT: &str = "x-redrive-origin-subject";
@@ -19,17 +18,18 @@ impl NewStreamMessage {
     /// The stream takes it for a duplicate only if the same dead letter has arrived with the same content, for the
     /// same consumer. A deleted consumer can take the first copy with it.
     pub fn replayed(
+        origin: &MessageOrigin,
         properties: &Properties,
         body: Vec<u8>,
         replay_subject: Option<&str>,
         consumer_created: NatsTime,
         max_bytes: usize,
     ) -> Result<Self, PublishRefusal> {
-        let view = NatsView::of(properties).ok_or(PublishRefusal::Subject)?;
-        let subject = replay_subject.unwrap_or(view.subject);
+        let nats = origin.nats().ok_or(PublishRefusal::Subject)?;
+        let subject = replay_subject.unwrap_or(&nats.subject);
         check_subject(subject)?;
-        let id = deduplication_id(view, consumer_created, subject, properties, &body);
-        let headers = to_headers(properties, id)?;
+        let id = deduplication_id(nats, consumer_created, subject, properties, &body);
+        let headers = to_headers(origin, properties, id)?;
         headers.room(body.len(), max_bytes)?;
         Ok(Self { subject: subject.to_owned(), headers, body })
     }
@@ -37,16 +37,21 @@ impl NewStreamMessage {
 
 /// Whether [`NewStreamMessage::replayed`] accepts a message.
 pub(crate) fn check_replay(
+    origin: &MessageOrigin,
     properties: &Properties,
     body_bytes: usize,
     max_bytes: usize,
 ) -> Result<(), PublishRefusal> {
-    to_headers(properties, 0)?.room(body_bytes, max_bytes).map(drop)
+    to_headers(origin, properties, 0)?.room(body_bytes, max_bytes).map(drop)
 }
 
 /// [`NewStreamMessage::size`] of a replay. `None` if the message can't be replayed.
-pub(crate) fn replayed_size(properties: &Properties, body_bytes: usize) -> Option<usize> {
-    Some(to_headers(properties, 0).ok()?.size() + body_bytes)
+pub(crate) fn replayed_size(
+    origin: &MessageOrigin,
+    properties: &Properties,
+    body_bytes: usize,
+) -> Option<usize> {
+    Some(to_headers(origin, properties, 0).ok()?.size() + body_bytes)
 }
 
 /// Removes the recorded error, which would be taken for that of the next failure.
@@ -67,9 +72,13 @@ fn check_subject(subject: &str) -> Result<(), PublishRefusal> {
     Ok(())
 }
 
-fn to_headers(properties: &Properties, id: u128) -> Result<NatsHeaders, PublishRefusal> {
-    let view = NatsView::of(properties).ok_or(PublishRefusal::Subject)?;
-    check_subject(view.subject)?;
+fn to_headers(
+    origin: &MessageOrigin,
+    properties: &Properties,
+    id: u128,
+) -> Result<NatsHeaders, PublishRefusal> {
+    let nats = origin.nats().ok_or(PublishRefusal::Subject)?;
+    check_subject(&nats.subject)?;
     let mut headers = NatsHeaders::default();
     headers.push(MESSAGE_ID, &format!("{REPLAY_ID_PREFIX}{id:032x}"))?;
     if let Some(original) = &properties.message_id {
@@ -77,7 +86,7 @@ fn to_headers(properties: &Properties, id: u128) -> Result<NatsHeaders, PublishR
     }
     let of_earlier_replay = properties.headers.as_ref().filter(|headers| was_replayed(headers));
     let first_subject = of_earlier_replay.and_then(|headers| headers.get(ORIGIN_SUBJECT)?.as_text());
-    headers.push(ORIGIN_SUBJECT, first_subject.unwrap_or(view.subject))?;
+    headers.push(ORIGIN_SUBJECT, first_subject.unwrap_or(&nats.subject))?;
     for (name, value) in published_headers(properties) {
         headers.push_values(name, value)?;
     }
@@ -85,7 +94,7 @@ fn to_headers(properties: &Properties, id: u128) -> Result<NatsHeaders, PublishR
 }
 
 fn published_headers(properties: &Properties) -> impl Iterator<Item = (&String, &HeaderValue)> {
-    properties.shown_headers().filter(|(name, _)| {
+    properties.iter_headers().filter(|(name, _)| {
         !is_server_header(name) && ![TERM_REASON, ORIGIN_MESSAGE_ID, ORIGIN_SUBJECT].contains(&name.as_str())
     })
 }
@@ -93,7 +102,7 @@ fn published_headers(properties: &Properties) -> impl Iterator<Item = (&String, 
 /// A message that fails again or is restored has a new position, and an edit changes the content. What differs between
 /// runs is left out, so that the stream drops the messages that a run repeats after another was killed.
 fn deduplication_id(
-    view: NatsView<'_>,
+    nats: &NatsMetadata,
     consumer_created: NatsTime,
     subject: &str,
     properties: &Properties,
@@ -104,10 +113,10 @@ fn deduplication_id(
         digest.update((part.len() as u64).to_be_bytes());
         digest.update(part);
     };
-    add(view.work_queue.as_bytes());
+    add(nats.work_queue.as_bytes());
     add(&consumer_created.0.to_be_bytes());
-    add(&view.sequence.to_be_bytes());
-    add(&view.stored_at.0.to_be_bytes());
+    add(&nats.sequence.to_be_bytes());
+    add(&nats.stored_at.0.to_be_bytes());
     add(subject.as_bytes());
     add(body);
     // A generated idempotency key repeats this id.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::settings::StreamInfo;
-use crate::message::origin::nats_time::NatsTime;
+use crate::message::origin::NatsTime;
 
 /// A stream is assumed to take no messages for this time while it is restored or recovered.
 const MIN_DOWNTIME: Duration = Duration::from_secs(1);

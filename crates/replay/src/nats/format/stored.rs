@@ -5,7 +5,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
 use super::headers::NatsHeaders;
-use crate::message::origin::nats_time::NatsTime;
+use crate::message::origin::NatsTime;
 
 /// A message of a stream, as `STREAM.MSG.GET` returns it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]

@@ -88,10 +88,15 @@ fn replay_in(
     let target = ReplayTarget::Queue(billing().work_queue());
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(|| FENCE.time));
     match classifier.with_edit(edit).classify(message.clone(), FENCE) {
-        MessageDecision::Publish { message, .. } => {
-            Ok(NewStreamMessage::replayed(&message.properties, message.body, None, BEFORE, MAX_BYTES)
-                .unwrap())
-        }
+        MessageDecision::Publish { message, .. } => Ok(NewStreamMessage::replayed(
+            &message.origin,
+            &message.properties,
+            message.body,
+            None,
+            BEFORE,
+            MAX_BYTES,
+        )
+        .unwrap()),
         MessageDecision::Leave(reason) => Err(reason),
         other => panic!("{other:?}"),
     }
@@ -117,7 +122,7 @@ fn export(message: &Message, headers: Option<Vec<String>>) -> String {
 fn restore(message: &Message) -> NewStreamMessage {
     let parsed = ExportReader::new(1, false).read_line(export(message, None).as_bytes()).unwrap().message;
     let properties = relocate::restore(&parsed, "ORDERS/billing", "user");
-    NewStreamMessage::restored(&billing(), 1, &properties, parsed.body, MAX_BYTES).unwrap()
+    NewStreamMessage::restored(&billing(), 1, &parsed.origin, &properties, parsed.body, MAX_BYTES).unwrap()
 }
 
 fn summary(message: &Message) -> String {
@@ -263,10 +268,24 @@ fn only_a_repeat_of_the_same_replay_has_the_same_id() {
         replay(&restore(&letter).into_stored(2, BEFORE).into_message(&billing())),
         replay_in("first", &letter, set_header("a", "")).unwrap(),
         replay_in("first", &letter, Some(MessageEdit { patch, ..MessageEdit::default() })).unwrap(),
-        NewStreamMessage::replayed(&letter.properties, letter.body.clone(), Some("again"), BEFORE, MAX_BYTES)
-            .unwrap(),
-        NewStreamMessage::replayed(&letter.properties, letter.body.clone(), Some("again"), AFTER, MAX_BYTES)
-            .unwrap(),
+        NewStreamMessage::replayed(
+            &letter.origin,
+            &letter.properties,
+            letter.body.clone(),
+            Some("again"),
+            BEFORE,
+            MAX_BYTES,
+        )
+        .unwrap(),
+        NewStreamMessage::replayed(
+            &letter.origin,
+            &letter.properties,
+            letter.body.clone(),
+            Some("again"),
+            AFTER,
+            MAX_BYTES,
+        )
+        .unwrap(),
     ];
     assert_eq!(all.len(), BTreeSet::from(all.map(id)).len());
 }

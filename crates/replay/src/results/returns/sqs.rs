@@ -7,7 +7,7 @@ use super::ReturnKey;
 use crate::dead_letter::rewrite::header;
 use crate::message::{HeaderValue, Message};
 use crate::settings::RunFence;
-use crate::sqs::format::{DeadLetterWriter, SqsView, invocation_id};
+use crate::sqs::format::{DeadLetterWriter, invocation_id};
 
 /// The maximum number of remembered messages. It covers the largest exact plan.
 const MAX_SENT: u64 = 110_000;
@@ -57,14 +57,14 @@ impl SentMessages {
 
     /// The publish of which this dead letter is the return.
     pub(super) fn find(&self, message: &Message, fence: RunFence) -> Option<u64> {
-        let view = SqsView::of(&message.properties)?;
+        message.origin.sqs()?;
         let by_id = |id: &str| self.by_id.get(&ReturnKey::of_bytes(id)).copied();
         let replay_id = message.properties.header(header::ID).and_then(HeaderValue::as_text);
         let by_body = || {
             let may_be_copy = replay_id.is_none() && !is_earlier(message, fence) && !keeps_sent_id(message);
             may_be_copy.then(|| *self.by_body.get(&ReturnKey::of_bytes(&message.body))?)?
         };
-        by_id(view.id)
+        by_id(message.properties.message_id.as_deref().unwrap_or_default())
             .or_else(|| by_id(replay_id?))
             .or_else(|| by_id(&invocation_id(message)?))
             .or_else(by_body)
@@ -73,7 +73,7 @@ impl SentMessages {
 
 /// Whether a dead letter was sent before the run began.
 pub(super) fn is_earlier(message: &Message, fence: RunFence) -> bool {
-    SqsView::of(&message.properties).and_then(|view| view.sent_at).is_some_and(|sent| sent < fence.time)
+    message.origin.sent_at().is_some_and(|sent| sent < fence.time)
 }
 
 /// Whether a dead letter would have the id of its publish if it were a return. A consumer's own copy has a new one.

@@ -11,21 +11,18 @@ use serde_json::Value as Json;
 use super::check::BodyForm;
 use crate::dead_letter::broker_rules;
 use crate::message::body::{BodyError, MAX_DECODED_BYTES};
-use crate::message::origin::BrokerView;
 use crate::message::{HeaderValue, Message};
 
 /// Lists and tables that are nested deeper become null.
 const MAX_DEPTH: usize = 32;
 
 pub(super) fn headers(message: &Message) -> Cel {
-    table(message.properties.shown_headers(), 0)
+    table(message.properties.iter_headers(), 0)
 }
 
 /// A string, bytes if the key is not UTF-8, or null. `None` if the message is not a record.
 pub(super) fn record_key(message: &Message) -> Option<Cel> {
-    let key = BrokerView::of(&message.properties)
-        .is_record()
-        .then(|| broker_rules::record_key(&message.properties))?;
+    let key = message.origin.is_record().then(|| broker_rules::record_key(message))?;
     Some(key.map_or(Cel::Null, |key| value(&HeaderValue::Text(key.to_vec()), 0)))
 }
 

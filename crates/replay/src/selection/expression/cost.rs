@@ -22,7 +22,7 @@ pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message, body_byte
     let mut values = 0;
     let mut bytes = properties(message);
     if uses.record_key {
-        bytes += record_key(&message.properties).map_or(0, <[u8]>::len) as u64;
+        bytes += record_key(message).map_or(0, <[u8]>::len) as u64;
     }
     if uses.headers {
         message.properties.headers.iter().for_each(|headers| add_table(headers, &mut values, &mut bytes));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::message::origin::sqs::FIFO_SUFFIX;
+use crate::message::origin::FIFO_SUFFIX;
 
 const FUNCTION_PREFIX: &str = "function:";
 /// The version that an invocation without a qualifier runs.

@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 
 use super::arn::Arn;
 use crate::message::Message;
-use crate::message::origin::sqs::DeadLetterWriter;
+use crate::message::origin::DeadLetterWriter;
 
 pub(super) const REQUEST_PAYLOAD: &str = "requestPayload";
 

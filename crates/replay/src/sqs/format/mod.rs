@@ -31,5 +31,5 @@ pub use self::rewrite::GROUP_HEADER;
 pub(crate) use self::rewrite::{adapt_to_target, check_replay, keep_failure, prepare_replay};
 #[cfg(test)]
 use crate::message::missing_target::MissingTarget;
-pub(crate) use crate::message::origin::sqs::DeadLetterWriter;
-pub use crate::message::origin::sqs::{SqsView, is_fifo, is_sqs_message};
+pub(crate) use crate::message::origin::DeadLetterWriter;
+pub use crate::message::origin::is_fifo;

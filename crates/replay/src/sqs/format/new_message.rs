@@ -8,8 +8,8 @@ use super::attribute::{
     AttributeValue, MessageAttribute, MessageAttributes, is_accepted_text, is_attribute_name, total_size,
 };
 use super::own_attribute::{OWN_ATTRIBUTE, key_of, pack};
-use crate::message::Properties;
-use crate::message::origin::sqs::{SqsView, is_fifo};
+use crate::message::origin::is_fifo;
+use crate::message::{MessageOrigin, Properties};
 
 /// The highest `MaximumMessageSize`, and the largest payload of an asynchronous invocation.
 pub const MAX_MESSAGE_BYTES: usize = 1 << 20;
@@ -80,14 +80,15 @@ pub struct NewMessage {
 
 impl NewMessage {
     pub fn from_parts(
-        properties: Properties,
+        origin: &MessageOrigin,
+        properties: &Properties,
         body: Vec<u8>,
         target: SendTarget,
     ) -> Result<Self, SendRefusal> {
         let body = String::from_utf8(body).map_err(|_| SendRefusal::Body)?;
-        let (mut attributes, own_fields) = checked_attributes(&properties, &body, target)?;
-        let view = SqsView::of(&properties).unwrap_or_default();
-        let deduplication_id = target.is_fifo.then(|| to_deduplication_id(view.id, &body, &attributes));
+        let (mut attributes, own_fields) = checked_attributes(origin, properties, &body, target)?;
+        let id = properties.message_id.as_deref().unwrap_or_default();
+        let deduplication_id = target.is_fifo.then(|| to_deduplication_id(id, &body, &attributes));
         let free_bytes = target.max_bytes - body.len() - total_size(&attributes);
         let has_place = attributes.len() < MAX_ATTRIBUTES && !attributes.contains_key(OWN_ATTRIBUTE);
         let mut omits_own_headers = false;
@@ -99,17 +100,22 @@ impl NewMessage {
         Ok(Self {
             body,
             attributes,
-            group: view.group.map(str::to_owned),
+            group: origin.group().map(str::to_owned),
             deduplication_id,
-            trace: view.trace.map(str::to_owned),
+            trace: origin.trace_header().map(str::to_owned),
             omits_own_headers,
         })
     }
 
     /// Fails if [`Self::from_parts`] would.
-    pub fn check(properties: &Properties, body: &[u8], target: SendTarget) -> Result<(), SendRefusal> {
+    pub fn check(
+        origin: &MessageOrigin,
+        properties: &Properties,
+        body: &[u8],
+        target: SendTarget,
+    ) -> Result<(), SendRefusal> {
         let body = str::from_utf8(body).map_err(|_| SendRefusal::Body)?;
-        checked_attributes(properties, body, target).map(drop)
+        checked_attributes(origin, properties, body, target).map(drop)
     }
 
     /// The bytes that count towards the limits of a message and of a batch.
@@ -139,19 +145,19 @@ fn to_deduplication_id(id: &str, body: &str, attributes: &MessageAttributes) -> 
 
 /// The application's attributes, and the fields of Redrive's attribute.
 fn checked_attributes<'a>(
+    origin: &MessageOrigin,
     properties: &'a Properties,
     body: &str,
     target: SendTarget,
 ) -> Result<(MessageAttributes, BTreeMap<&'a str, String>), SendRefusal> {
-    let view = SqsView::of(properties).unwrap_or_default();
-    check_group(view.group, target)?;
+    check_group(origin.group(), target)?;
     if !is_accepted_text(body) {
         return Err(SendRefusal::Body);
     }
     let mut attributes = MessageAttributes::new();
     let mut own_fields = BTreeMap::new();
-    for (name, value) in properties.shown_headers() {
-        let listed_type = view.listed_type(name);
+    for (name, value) in properties.iter_headers() {
+        let listed_type = origin.header_type(name);
         let invalid_value = || SendRefusal::AttributeValue(name.clone());
         if let Some(key) = key_of(name).filter(|_| listed_type.is_none()) {
             own_fields.insert(key, value.printed().ok_or_else(invalid_value)?);

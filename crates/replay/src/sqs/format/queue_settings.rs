@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::message::origin::sqs::is_fifo;
+use crate::message::origin::is_fifo;
 
 /// `None` is unknown, unless a field says otherwise.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

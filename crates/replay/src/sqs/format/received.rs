@@ -1,14 +1,15 @@
 //! Converts what SQS delivers to a [`Message`].
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::arn::Arn;
 use super::attribute::{MessageAttribute, MessageAttributes};
 use super::own_attribute::{OWN_ATTRIBUTE, unpack};
 use super::writer::recognise;
-use crate::message::broker::RESERVED_HEADER;
-use crate::message::origin::sqs::SqsView;
-use crate::message::{HeaderTable, Message, Properties};
+use crate::message::origin::SqsMetadata;
+use crate::message::{Message, MessageOrigin, Properties};
 
 /// A message that was read from a queue, without its receipt and the count and time of its receives.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,11 +32,11 @@ impl ReceivedMessage {
     /// The message has the name of `queue` as its routing key, and the attributes as its headers.
     pub fn into_message(mut self, queue: &Arn) -> Message {
         let mut headers = unpack(&mut self.attributes).unwrap_or_default();
-        let mut types = HeaderTable::new();
+        let mut types = BTreeMap::new();
         for (name, MessageAttribute { data_type, value }) in self.attributes {
             // A listed type keeps an attribute from being packed with Redrive's headers.
             if data_type != value.plain_type() || name.starts_with(OWN_ATTRIBUTE) {
-                types.insert(name.clone(), data_type.as_str().into());
+                types.insert(name.clone(), data_type);
             }
             headers.insert(name, value.into_header());
         }
@@ -51,26 +52,24 @@ impl ReceivedMessage {
             body: self.body.into_bytes(),
             ..Message::default()
         };
-        let queue_arn = queue.to_string();
-        let view = SqsView {
-            queue_arn: &queue_arn,
+        let sqs = SqsMetadata {
+            queue_arn: queue.to_string(),
             sent_at: self.sent_at,
-            group: self.group.as_deref(),
-            sequence_number: self.sequence_number.as_deref(),
-            deduplication_id: self.deduplication_id.as_deref(),
-            source_arn: self.source_arn.as_deref(),
-            trace: self.trace.as_deref(),
-            types: Some(&types),
-            ..SqsView::default()
+            group: self.group,
+            sequence_number: self.sequence_number,
+            deduplication_id: self.deduplication_id,
+            source_arn: self.source_arn,
+            trace: self.trace,
+            types,
+            ..SqsMetadata::default()
         };
-        attach(&mut message, view);
+        attach(&mut message, sqs);
         message
     }
 }
 
 /// Makes a message an SQS message. Its writer is recognised here, and not again for each column.
-pub(crate) fn attach(message: &mut Message, view: SqsView<'_>) {
-    let (writer, origin) = recognise(message, view.source_arn);
-    let reserved = SqsView { writer, origin: origin.as_deref(), ..view }.to_header();
-    message.properties.headers.get_or_insert_default().insert(RESERVED_HEADER.to_owned(), reserved);
+pub(crate) fn attach(message: &mut Message, sqs: SqsMetadata) {
+    let (writer, failed_resource) = recognise(message, sqs.source_arn.as_deref());
+    message.origin = MessageOrigin::Sqs(Box::new(SqsMetadata { writer, failed_resource, ..sqs }));
 }

@@ -9,18 +9,19 @@ use super::new_message::{NewMessage, SendRefusal, SendTarget};
 use super::own_attribute::SOURCE_ARN;
 use crate::framework::{remove_failure_headers, sqs_row};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
-use crate::message::broker::{RESERVED_HEADER, SOURCE_ID};
-use crate::message::origin::sqs::{DeadLetterWriter, SqsView, is_fifo, set_writer};
+use crate::message::broker::SOURCE_ID;
+use crate::message::origin::{DeadLetterWriter, SqsMetadata, is_fifo};
 use crate::message::{HeaderValue, Message, Outgoing, Properties};
 
 /// An edit sets it to give the messages of a standard queue the group that a FIFO queue needs.
 pub const GROUP_HEADER: &str = "MessageGroupId";
 
 /// Keeps the id, and the source or the time of the failure, in a message that stays a dead letter. A send would lose them.
-pub(crate) fn keep_failure(properties: &mut Properties) {
-    let moved = SqsView::of(properties).filter(|view| view.writer == DeadLetterWriter::RedrivePolicy);
-    let source = moved.and_then(|view| view.origin).map(HeaderValue::from);
-    let arrival = arrival_millis(properties).map(|millis| HeaderValue::Text(millis.to_string().into_bytes()));
+pub(crate) fn keep_failure(sqs: &SqsMetadata, properties: &mut Properties) {
+    let source = sqs.failed_resource.as_deref().filter(|_| sqs.writer == DeadLetterWriter::RedrivePolicy);
+    let source = source.map(HeaderValue::from);
+    let arrival =
+        arrival_millis(sqs, properties).map(|millis| HeaderValue::Text(millis.to_string().into_bytes()));
     let id = properties.message_id.as_deref().map(HeaderValue::from);
     let headers = properties.headers.get_or_insert_default();
     headers.extend(id.map(|id| (SOURCE_ID.to_owned(), id)));
@@ -34,7 +35,9 @@ pub(crate) fn prepare_replay(message: &mut Message) {
     if let Some(payload) = request_payload(message) {
         message.body = payload.to_vec();
         // It is a bare event now, even if that is the record of another function.
-        set_writer(&mut message.properties, DeadLetterWriter::LambdaDeadLetterQueue);
+        if let Some(sqs) = message.origin.sqs_mut() {
+            sqs.writer = DeadLetterWriter::LambdaDeadLetterQueue;
+        }
     }
     remove_failure_headers(message);
     let is_added = |name: &str| sqs_row(writer).exported.contains(&name);
@@ -46,34 +49,28 @@ pub(crate) fn prepare_replay(message: &mut Message) {
 
 /// Gives a prepared and edited message the form that its target needs.
 pub(crate) fn adapt_to_target(message: &mut Outgoing) {
-    let Some(view) = SqsView::of(&message.properties) else { return };
+    let Some(sqs) = message.origin.sqs_mut() else { return };
     if function_name(&message.routing_key).is_some()
-        && view.writer == DeadLetterWriter::Sns
+        && sqs.writer == DeadLetterWriter::Sns
         && let Some(event) = to_function_event(&message.body)
     {
         message.body = event;
-        set_writer(&mut message.properties, DeadLetterWriter::LambdaDeadLetterQueue);
+        sqs.writer = DeadLetterWriter::LambdaDeadLetterQueue;
     } else if is_fifo(&message.routing_key)
-        && !is_fifo(view.queue_arn)
-        && let Some(group) = message.properties.header(GROUP_HEADER)
+        && !is_fifo(&sqs.queue_arn)
+        && let Some(group) =
+            message.properties.headers.as_mut().and_then(|headers| headers.remove(GROUP_HEADER))
     {
-        let grouped = SqsView { group: group.as_text(), ..view }.to_header();
-        let headers = message.properties.headers.get_or_insert_default();
-        headers.remove(GROUP_HEADER);
-        headers.insert(RESERVED_HEADER.to_owned(), grouped);
+        sqs.group = group.as_text().map(str::to_owned);
     }
 }
 
-/// Whether a prepared message can be replayed to the queue or the function `name`.
-pub(crate) fn check_replay(
-    properties: &Properties,
-    body: &[u8],
-    name: &str,
-    target: SendTarget,
-) -> Result<(), SendRefusal> {
-    match SqsView::of(properties).unwrap_or_default().writer {
+/// Whether a prepared message can be replayed to the queue or the function that its routing key names.
+pub(crate) fn check_replay(message: &Outgoing, target: SendTarget) -> Result<(), SendRefusal> {
+    let Outgoing { origin, routing_key: name, properties, body, .. } = message;
+    match origin.sqs().map(|sqs| sqs.writer).unwrap_or_default() {
         DeadLetterWriter::StreamPointer | DeadLetterWriter::Scheduler => Err(SendRefusal::LacksContent),
-        _ if function_name(name).is_none() => NewMessage::check(properties, body, target),
+        _ if function_name(name).is_none() => NewMessage::check(origin, properties, body, target),
         DeadLetterWriter::LambdaDeadLetterQueue | DeadLetterWriter::EventBridge => {
             check_event(body, target.max_bytes)
         }

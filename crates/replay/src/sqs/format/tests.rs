@@ -9,7 +9,7 @@ use crate::dead_letter::trace_link::trace_id;
 use crate::edit::MessageEdit;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
-use crate::kafka::record::is_record;
+
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, Outgoing};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
@@ -76,10 +76,15 @@ fn send(mut classifier: ReplayClassifier, mut message: Message) -> Option<NewMes
     classifier.prepare(&mut message);
     let fence = RunFence { count: 1, time: SENT_AT + 1 };
     let MessageDecision::Publish { message, .. } = classifier.classify(message, fence) else { return None };
-    let Outgoing { routing_key, properties, body, .. } = *message;
+    let Outgoing { origin, routing_key, properties, body, .. } = *message;
     Some(
-        NewMessage::from_parts(properties, body, SendTarget { is_fifo: is_fifo(&routing_key), ..STANDARD })
-            .unwrap(),
+        NewMessage::from_parts(
+            &origin,
+            &properties,
+            body,
+            SendTarget { is_fifo: is_fifo(&routing_key), ..STANDARD },
+        )
+        .unwrap(),
     )
 }
 
@@ -125,8 +130,8 @@ proptest! {
     #[test]
     fn message_is_unchanged_by_an_export_and_a_replay(original in any_message()) {
         let message = read(original.clone());
-        prop_assert!(!is_record(&message.properties));
-        prop_assert!(message.properties.shown_headers().map(|(name, _)| name).eq(original.attributes.keys()));
+        prop_assert!(!message.origin.is_record());
+        prop_assert!(message.properties.iter_headers().map(|(name, _)| name).eq(original.attributes.keys()));
         let line = export(&message, &EVERYTHING);
         prop_assert_eq!(&ExportReader::new(1, false).read_line(line.as_bytes()).unwrap().message, &message);
 
@@ -218,7 +223,7 @@ fn fifo_target_needs_a_group_and_never_gets_the_own_deduplication_id() {
 #[case::two_dots("", "a..b", "1", None)]
 #[case::reserved_prefix("", "aWs.a", "1", None)]
 #[case::own_attribute("", "x-redrive", "{}", None)]
-#[case::reserved_header("", "", "1", None)]
+#[case::empty_name("", "", "1", None)]
 fn edit_keeps_the_type_or_leaves_what_sqs_would_refuse(
     #[case] attributes: &str,
     #[case] name: &str,

@@ -7,7 +7,7 @@ use super::body::{JsonFields, REQUEST_PAYLOAD};
 use super::own_attribute::SOURCE_ARN;
 use crate::framework::rows_of;
 use crate::message::broker::BrokerKind;
-use crate::message::origin::sqs::DeadLetterWriter;
+use crate::message::origin::DeadLetterWriter;
 use crate::message::{Message, Properties};
 
 /// The fields in which Lambda and EventBridge Pipes describe a failed batch.
@@ -75,6 +75,6 @@ fn recognise_invocation_record(body: &JsonFields<'_>) -> (DeadLetterWriter, Opti
 
 pub(super) fn has_consumer_error(properties: &Properties) -> bool {
     properties
-        .shown_headers()
+        .iter_headers()
         .any(|(name, _)| rows_of(BrokerKind::Sqs).iter().any(|row| row.has_failure_in(name)))
 }

@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use crate::inspection::export::header_types::read_bytes;
 use crate::kafka::record::attach;
 use crate::message::Message;
-use crate::message::origin::kafka::{HeaderOrder, OrderedHeader, OrderedValue, RecordPosition, RecordView};
+use crate::message::origin::{KafkaMetadata, OrderedHeader, OrderedValue, RecordPosition};
 
 /// `Name` is a string, and `Bytes` is a string or `{"base64": …}`.
 #[derive(Serialize, Deserialize)]
@@ -30,21 +30,21 @@ pub(crate) struct ExportedRecord<Name: Ord, Bytes> {
 }
 
 impl<'a, Bytes> ExportedRecord<&'a str, Bytes> {
-    pub(crate) fn new(record: RecordView<'a>, to_json: fn(&'a [u8]) -> Bytes) -> Self {
+    pub(crate) fn new(record: &'a KafkaMetadata, to_json: fn(&'a [u8]) -> Bytes) -> Self {
         let mut header_order = Vec::new();
         let mut earlier_headers = BTreeMap::<_, VecDeque<_>>::new();
-        for header in record.order {
+        for header in record.order() {
             header_order.push(header.name);
             if let OrderedValue::Earlier(value) = header.value {
                 earlier_headers.entry(header.name).or_default().push_back(value.map(to_json));
             }
         }
         Self {
-            topic_id: record.topic_id,
+            topic_id: &record.topic_id,
             partition: record.position.partition,
             offset: record.position.offset,
             timestamp: record.timestamp,
-            key: record.key.map(to_json),
+            key: record.key.as_deref().map(to_json),
             null_value: record.has_null_value,
             header_order,
             earlier_headers,
@@ -68,17 +68,16 @@ impl ExportedRecord<String, &RawValue> {
                 earlier.as_ref().map_or(OrderedValue::Shown, |value| OrderedValue::Earlier(value.as_deref()));
             OrderedHeader { name, value }.append_to(&mut order);
         }
-        let key = read(self.key)?;
-        let view = RecordView {
-            topic_id: &self.topic_id,
+        let record = KafkaMetadata {
+            topic_id: self.topic_id,
             position: RecordPosition { partition: self.partition, offset: self.offset },
             timestamp: self.timestamp,
-            key: key.as_deref(),
+            key: read(self.key)?,
             has_null_value: self.null_value,
-            order: HeaderOrder(&order),
-            ..RecordView::default()
+            packed_order: order,
+            ..KafkaMetadata::default()
         };
-        attach(message, view);
+        attach(message, record);
         Ok(())
     }
 }

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::broker::RESERVED_HEADER;
+use crate::message::origin::{AdvisoryKind, NatsMetadata, NatsTime};
 use crate::message::{Message, Properties};
-use crate::nats::format::{AdvisoryKind, NatsTime, NatsView, to_message};
+use crate::nats::format::to_message;
 
 /// The subject is the line's routing key.
 #[derive(Serialize, Deserialize)]
@@ -37,38 +37,36 @@ pub(crate) enum InvalidNatsLine {
 }
 
 impl ExportedNatsParts {
-    /// `None` for a message that is not from NATS.
-    pub(crate) fn of(properties: &Properties) -> Option<Self> {
-        let view = NatsView::of(properties)?;
-        Some(Self {
-            consumer: view.work_queue.to_owned(),
-            sequence: view.sequence,
-            stored_at: view.stored_at,
-            failed_at: view.failed_at,
-            reason: view.kind,
-            stream_sequence: view.stream_sequence,
-            published_at: view.published_at,
-            deliveries: view.deliveries,
-        })
+    pub(crate) fn new(nats: &NatsMetadata) -> Self {
+        Self {
+            consumer: nats.work_queue.clone(),
+            sequence: nats.sequence,
+            stored_at: nats.stored_at,
+            failed_at: nats.failed_at,
+            reason: nats.kind,
+            stream_sequence: nats.stream_sequence,
+            published_at: nats.published_at,
+            deliveries: nats.deliveries,
+        }
     }
 
     pub(crate) fn attach_to(self, mut line: Message) -> Result<Message, InvalidNatsLine> {
         let headers = line.properties.headers.take().unwrap_or_default();
-        if headers.contains_key(RESERVED_HEADER) || !line.exchange.is_empty() {
+        if !line.origin.is_rabbitmq() || headers.contains_key("") || !line.exchange.is_empty() {
             return Err(InvalidNatsLine::OtherBroker);
         }
-        let view = NatsView {
-            work_queue: &self.consumer,
+        let nats = NatsMetadata {
+            work_queue: self.consumer,
             sequence: self.sequence,
             stored_at: self.stored_at,
-            subject: &line.routing_key,
+            subject: line.routing_key,
             failed_at: self.failed_at,
             kind: self.reason,
             stream_sequence: self.stream_sequence,
             published_at: self.published_at,
             deliveries: self.deliveries,
         };
-        let message = to_message(view, headers, line.body);
+        let message = to_message(nats, headers, line.body);
         let derived = Properties { headers: None, ..message.properties.clone() };
         if line.properties != derived && line.properties != Properties::default() {
             return Err(InvalidNatsLine::Property);

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::broker::RESERVED_HEADER;
-use crate::message::{HeaderTable, Message, Properties};
-use crate::sqs::format::{SqsView, attach};
+use crate::message::origin::SqsMetadata;
+use crate::message::{Message, Properties};
+use crate::sqs::format::attach;
 
 /// The keys are named after SQS's system attributes. `Text` is a string.
 #[derive(Serialize, Deserialize)]
@@ -31,21 +31,19 @@ pub(crate) struct ExportedSqsParts<Text: Ord> {
 }
 
 impl<'a> ExportedSqsParts<&'a str> {
-    /// `None` for a message that is not from SQS.
-    pub(crate) fn of(properties: &'a Properties) -> Option<Self> {
-        let view = SqsView::of(properties)?;
+    pub(crate) fn new(sqs: &'a SqsMetadata, properties: &'a Properties) -> Self {
         let types =
-            properties.shown_headers().filter_map(|(name, _)| Some((name.as_str(), view.listed_type(name)?)));
-        Some(Self {
-            queue_arn: view.queue_arn,
-            sent_timestamp: view.sent_at,
-            dead_letter_queue_source_arn: view.source_arn,
-            message_group_id: view.group,
-            sequence_number: view.sequence_number,
-            message_deduplication_id: view.deduplication_id,
-            aws_trace_header: view.trace,
+            properties.iter_headers().filter_map(|(name, _)| Some((name.as_str(), sqs.listed_type(name)?)));
+        Self {
+            queue_arn: &sqs.queue_arn,
+            sent_timestamp: sqs.sent_at,
+            dead_letter_queue_source_arn: sqs.source_arn.as_deref(),
+            message_group_id: sqs.group.as_deref(),
+            sequence_number: sqs.sequence_number.as_deref(),
+            message_deduplication_id: sqs.deduplication_id.as_deref(),
+            aws_trace_header: sqs.trace.as_deref(),
             attribute_types: types.collect(),
-        })
+        }
     }
 }
 
@@ -53,7 +51,7 @@ impl<'a> ExportedSqsParts<&'a str> {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InvalidSqsLine {
     #[error("an SQS message has neither the key record nor a header without a name: remove it")]
-    ReservedHeader,
+    OtherBroker,
     #[error("an SQS message has no properties except messageId and timestamp: write the others as headers")]
     Property,
     #[error("sqs.attributeTypes has {0:?}, which is not among the headers: remove that entry")]
@@ -62,30 +60,25 @@ pub(crate) enum InvalidSqsLine {
 
 impl ExportedSqsParts<String> {
     pub(crate) fn attach_to(self, message: &mut Message) -> Result<(), InvalidSqsLine> {
-        self.check(&message.properties)?;
-        let types: HeaderTable = self
-            .attribute_types
-            .into_iter()
-            .map(|(name, data_type)| (name, data_type.as_str().into()))
-            .collect();
-        let view = SqsView {
-            queue_arn: &self.queue_arn,
+        self.check(message)?;
+        let sqs = SqsMetadata {
+            queue_arn: self.queue_arn,
             sent_at: self.sent_timestamp,
-            group: self.message_group_id.as_deref(),
-            sequence_number: self.sequence_number.as_deref(),
-            deduplication_id: self.message_deduplication_id.as_deref(),
-            source_arn: self.dead_letter_queue_source_arn.as_deref(),
-            trace: self.aws_trace_header.as_deref(),
-            types: Some(&types),
-            ..SqsView::default()
+            group: self.message_group_id,
+            sequence_number: self.sequence_number,
+            deduplication_id: self.message_deduplication_id,
+            source_arn: self.dead_letter_queue_source_arn,
+            trace: self.aws_trace_header,
+            types: self.attribute_types,
+            ..SqsMetadata::default()
         };
-        attach(message, view);
+        attach(message, sqs);
         Ok(())
     }
 
-    fn check(&self, properties: &Properties) -> Result<(), InvalidSqsLine> {
-        if properties.header(RESERVED_HEADER).is_some() {
-            return Err(InvalidSqsLine::ReservedHeader);
+    fn check(&self, Message { origin, properties, .. }: &Message) -> Result<(), InvalidSqsLine> {
+        if !origin.is_rabbitmq() || properties.header("").is_some() {
+            return Err(InvalidSqsLine::OtherBroker);
         }
         let others = Properties { headers: None, message_id: None, timestamp: None, ..properties.clone() };
         if others != Properties::default() {

@@ -35,7 +35,7 @@ fn describe(message: &Message) -> (Option<String>, RecordSource, Cause, Option<u
     let context = FailureContext { queues: &PipelineQueues::default(), frameworks: TABLE };
     (
         context.return_queue(message),
-        RecordSource::of(&message.properties),
+        RecordSource::of(&message.origin, &message.properties),
         Cause::read(message, context),
         TABLE.recorded_time(message),
     )

@@ -37,7 +37,9 @@ fn cause(message: &Message) -> Cause {
 fn restore(message: &Message) -> Message {
     let line = ExportReader::new(1, false).read_line(export(message, &EVERYTHING).as_bytes()).unwrap();
     let properties = relocate::restore(&line.message, "orders-dlq", "");
-    read(deliver(NewMessage::from_parts(properties, line.message.body, STANDARD).unwrap()))
+    read(deliver(
+        NewMessage::from_parts(&line.message.origin, &properties, line.message.body, STANDARD).unwrap(),
+    ))
 }
 
 #[rstest]

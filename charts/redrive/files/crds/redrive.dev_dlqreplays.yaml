@@ -1124,28 +1124,43 @@ spec:
                     pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                     type: string
                   facts:
+                    description: What the worker compares with the broker and the pipeline. The hash does not cover it.
                     properties:
                       compactedTarget:
+                        description: 'On Kafka: whether the target is compacted, so that the replay moves only records that are not outdated.'
                         type: boolean
                       groupsDigest:
+                        description: 'For a FIFO queue: the SHA-256 of the list of planned message groups.'
                         maxLength: 64
                         type: string
                       originals:
+                        description: 'With replayPolicy.keepOriginals: where the originals are kept. The replay fails if that changes.'
                         properties:
                           queue:
+                            description: The queue that keeps them.
                             maxLength: 255
                             type: string
                           retention:
+                            description: How long each copy is kept. Absent if the queue is your own.
+                            format: duration
                             maxLength: 32
+                            minLength: 2
+                            pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                             type: string
+                        required:
+                        - queue
                         type: object
                       routes:
+                        description: 'On RabbitMQ and SQS: the routes that the plan has checked. The replay pauses before it takes another route.'
                         properties:
                           alternateExchange:
+                            description: Whether selected messages take an alternate exchange.
                             type: boolean
                           incomplete:
+                            description: Whether the target may reach queues that the plan does not name.
                             type: boolean
                           withoutReturns:
+                            description: The reached queues whose failures are dropped, or go to a queue that the replay does not watch.
                             items:
                               maxLength: 255
                               type: string
@@ -1153,6 +1168,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           withoutRoute:
+                            description: The reached queues that have no dead-letter exchange or redrive policy.
                             items:
                               maxLength: 255
                               type: string
@@ -1161,8 +1177,10 @@ spec:
                             x-kubernetes-list-type: atomic
                         type: object
                       subject:
+                        description: 'On NATS: the subject with which the consumer gets the messages. The replay fails if it changes.'
                         properties:
                           replacement:
+                            description: The subject of all messages, after the stream's transform. Absent if each message keeps its own subject.
                             maxLength: 1024
                             type: string
                         type: object

@@ -116,7 +116,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             settled_ids: Vec::new(),
             queue: readable.clone(),
             rules: readable.export_rules(),
-            fence: RunFence { count: 0, time: Timestamp::now().as_millisecond().unsigned_abs() },
+            fence: RunFence::at(0, Timestamp::now()),
             limit: select.limit.map_or(u64::MAX, i64::unsigned_abs),
             output: Arc::new(Mutex::new(ExportOutput { write, pending: None })),
             written: Ok(()),

@@ -8,6 +8,7 @@ mod sample;
 
 use std::collections::HashMap;
 
+use jiff::Timestamp;
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::cause::{Cause, CauseVariant, cause_of_id};
 use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
@@ -25,6 +26,7 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, death};
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_replay::time::TimestampExt;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
@@ -43,8 +45,7 @@ use super::retries::{
 };
 use super::story::add_copy;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
-use crate::replay_worker::clock::epoch_millis;
-use crate::resources::timestamp;
+use crate::replay_worker::clock;
 
 /// Bounds each count by cause id.
 const MAX_COUNTED_CAUSES: usize = 1_000;
@@ -79,7 +80,7 @@ pub(crate) async fn inspect(
     let mut readable = readable.clone();
     let open = readable.open_with_routes(broker, "redrive inspect", stop).await?;
     let queue = open.state().filter(|queue| !queue.is_stream);
-    let mut counter = InspectionCounter::new(&readable, request, epoch_millis());
+    let mut counter = InspectionCounter::new(&readable, request, clock::now());
     counter.report.capabilities = broker.capabilities();
     let is_search = counter.request.search.is_some() || counter.request.message_id.is_some();
     counter.report.evidence = is_search.then(|| StoryEvidence::new(broker.capabilities()));
@@ -124,7 +125,7 @@ pub(crate) struct InspectionCounter {
     request: InspectRequest,
     rules: ExportRules,
     queue: ReadableQueue,
-    now: u64,
+    now: Timestamp,
     statistics: MessageStatistics,
     details: CauseDetails,
     search_gaps: SearchGaps,
@@ -134,7 +135,7 @@ pub(crate) struct InspectionCounter {
 }
 
 impl InspectionCounter {
-    pub(crate) fn new(readable: &ReadableQueue, mut request: InspectRequest, now: u64) -> Self {
+    pub(crate) fn new(readable: &ReadableQueue, mut request: InspectRequest, now: Timestamp) -> Self {
         request.headers = readable.headers.clone().unwrap_or(request.headers);
         let policy = readable.pipeline.as_ref().and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
         let policy_with_all_headers = policy.filter(|_| readable.headers.is_none());
@@ -178,7 +179,7 @@ impl InspectionCounter {
         report.route_notes =
             report.routes.notes(&report.queue).into_iter().map(|note| note.message).collect();
         report.causes.iter_mut().chain(&mut report.rows).for_each(|cause| self.details.add_to_report(cause));
-        report.time = timestamp(self.now / 1_000).unwrap_or_default();
+        report.time = self.now.to_whole_seconds();
         let is_filtered = self.request.search.is_some() || self.request.message_id.is_some();
         let has_counted_all = report.coverage.is_complete() && report.later == 0 && !is_filtered;
         for cause in report.causes.iter_mut().chain(&mut report.rows) {

@@ -13,7 +13,7 @@ use super::readable_queue::ReadableQueue;
 use super::retries::read_waiting;
 use crate::brokers::interface::{Broker, MessageVisitor};
 use crate::kubernetes::recent_errors::{MAX_RECENT_CAUSES, read_recent_errors};
-use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::clock;
 use crate::resources::timestamp;
 
 const MAX_NAMED: usize = 5;
@@ -50,7 +50,7 @@ pub(crate) struct RetryReport {
 
 impl RetryReport {
     pub(crate) async fn read(dlq: &ReadableQueue, broker: &dyn Broker, stop: &CancellationToken) -> Self {
-        let mut counter = RetryCounter::new(dlq, epoch_millis());
+        let mut counter = RetryCounter::new(dlq, clock::now());
         let read = read_waiting(dlq, broker, stop, &mut |queue, message| counter.add(queue, message)).await;
         let mut report = Self { not_read: read.gaps, ..counter.into_report() };
         let Some(pipeline) = &dlq.pipeline else { return report };
@@ -109,7 +109,7 @@ struct RetryCounter<'a> {
 }
 
 impl<'a> RetryCounter<'a> {
-    fn new(dlq: &'a ReadableQueue, now: u64) -> Self {
+    fn new(dlq: &'a ReadableQueue, now: Timestamp) -> Self {
         let checked = dlq.pipeline.as_ref().and_then(|pipeline| pipeline.to_pipeline().ok());
         Self {
             dlq,

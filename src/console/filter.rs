@@ -11,6 +11,7 @@ use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::selection::Criteria;
 use redrive_replay::settings::RunFence;
+use redrive_replay::time::TimestampExt;
 use redrive_topology::names::shell_word;
 use serde::{Deserialize, Serialize};
 
@@ -224,7 +225,7 @@ impl MessageFilter {
         let mut take = |row: &MessageRow| {
             wanted.get_mut(&row.fingerprint).filter(|count| **count > 0).map(|count| *count -= 1).is_some()
         };
-        let fence = RunFence { count: 0, time: self.at.unwrap_or(now).as_second().unsigned_abs() * 1_000 };
+        let fence = RunFence::at(0, self.at.unwrap_or(now).to_whole_seconds());
         let period = Criteria {
             newer_than: newer_than.map(Duration::to_std),
             older_than: older_than.map(Duration::to_std),
@@ -407,8 +408,10 @@ mod tests {
     /// The fingerprints of the rows consist of the letters b, c, d, f and g.
     fn index() -> MessageIndex {
         let queue = ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned());
-        let mut index =
-            MessageIndex::new(ReadableQueue { headers: Some(vec!["tenant".to_owned()]), ..queue }, 0);
+        let mut index = MessageIndex::new(
+            ReadableQueue { headers: Some(vec!["tenant".to_owned()]), ..queue },
+            Timestamp::UNIX_EPOCH,
+        );
         let rows = [
             ("bbbbbbbbbb", Some("a"), "Timeout: eu", 100, "tenant=acme"),
             ("bbbbbbbbbb", Some("-b"), "Timeout: us", 900, "tenant=globex"),
@@ -484,7 +487,10 @@ mod tests {
 
     #[test]
     fn trait_selects_whole_bodies_and_has_no_expression_if_a_body_is_cut() {
-        let mut index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
+        let mut index = MessageIndex::new(
+            ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()),
+            Timestamp::UNIX_EPOCH,
+        );
         let messages =
             [r#"{"currency":1}"#.to_owned(), "{}".to_owned(), "{}".to_owned() + &" ".repeat(1 << 20)];
         let found = messages.map(|body| {
@@ -568,7 +574,10 @@ mod tests {
             source_arn: Some(arn("orders")),
             ..ReceivedMessage::default()
         };
-        let mut index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
+        let mut index = MessageIndex::new(
+            ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()),
+            Timestamp::UNIX_EPOCH,
+        );
         index.add(received.into_message(&Arn::parse(&arn("q")).unwrap()));
         let filter = serde_urlencoded::from_str::<MessageFilter>(query).unwrap();
         assert_eq!(filter.rows(&index, NOW).unwrap().len(), shown);

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::cause::row::SeenPeriod;
 use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
@@ -154,8 +155,7 @@ pub(super) struct MessageIndex {
 }
 
 impl MessageIndex {
-    /// `now` is in milliseconds since 1970.
-    pub(super) fn new(queue: ReadableQueue, now: u64) -> Self {
+    pub(super) fn new(queue: ReadableQueue, now: Timestamp) -> Self {
         let counters = MessageStatistics::for_queue(
             queue.failure_context(),
             queue.headers.as_deref().unwrap_or_default(),
@@ -178,7 +178,7 @@ impl MessageIndex {
             key_gaps: SearchGaps::default(),
             has_exact_bodies: true,
             max_bytes: usize::MAX,
-            arrivals: RowArrivals::new(now.cast_signed()),
+            arrivals: RowArrivals::new(now.as_millisecond()),
             failure_times: FailureTimes::default(),
             causes: HashMap::new(),
             variants: HashMap::new(),
@@ -493,7 +493,7 @@ mod tests {
 
     #[test]
     fn repeated_search_covers_new_rows_and_the_end_of_a_long_body() {
-        let mut index = MessageIndex::new(any_queue(), 0);
+        let mut index = MessageIndex::new(any_queue(), Timestamp::UNIX_EPOCH);
         let query = |text| ContentQuery { text: TextSearch::new(text).ok(), body_trait: None };
         index.add(message(0, &[], b"4712"));
         assert_eq!(index.search(&query("4711")), [false]);
@@ -503,7 +503,10 @@ mod tests {
 
     #[test]
     fn key_is_found_exactly_even_in_a_row_without_contents() {
-        let mut index = MessageIndex::new(ReadableQueue { key: "/id".parse().ok(), ..any_queue() }, 0);
+        let mut index = MessageIndex::new(
+            ReadableQueue { key: "/id".parse().ok(), ..any_queue() },
+            Timestamp::UNIX_EPOCH,
+        );
         index.max_bytes = 64 << 10;
         for number in 0..1_000 {
             let body = format!(r#"{{"id": {number}, "link": "?id=1&page=2"}}"#);
@@ -522,7 +525,7 @@ mod tests {
     #[test]
     fn hidden_key_is_not_kept() {
         let queue = ReadableQueue { key: "/id".parse().ok(), allows_bodies: false, ..any_queue() };
-        let mut index = MessageIndex::new(queue, 0);
+        let mut index = MessageIndex::new(queue, Timestamp::UNIX_EPOCH);
         index.add(message(0, &[], br#"{"id": 7}"#));
         assert_eq!(index.rows[0].key, None);
         assert_eq!(index.key_gaps, SearchGaps { hidden_bodies: 1, ..SearchGaps::default() });
@@ -532,7 +535,7 @@ mod tests {
     fn index_omits_hidden_headers_and_bodies() {
         let queue =
             ReadableQueue { headers: Some(vec!["tenant".to_owned()]), allows_bodies: false, ..any_queue() };
-        let mut index = MessageIndex::new(queue, 0);
+        let mut index = MessageIndex::new(queue, Timestamp::UNIX_EPOCH);
         index.add(message(0, &[("tenant", "acme"), ("token", "hidden")], b"hidden"));
         let text = index.texts(0..1).next().unwrap();
         let kept = format!(
@@ -544,7 +547,7 @@ mod tests {
 
     #[test]
     fn a_long_body_is_cut_between_characters() {
-        let mut index = MessageIndex::new(any_queue(), 0);
+        let mut index = MessageIndex::new(any_queue(), Timestamp::UNIX_EPOCH);
         index.add(message(0, &[], "€".repeat(30_000).as_bytes()));
         let details = index.details(0).unwrap();
         assert_eq!((details.message["body"].as_str().unwrap().len(), details.body_bytes), (65_535, 90_000));
@@ -553,7 +556,8 @@ mod tests {
 
     #[test]
     fn index_with_a_limit_leaves_out_contents_and_then_rows() {
-        let mut index = MessageIndex { max_bytes: 64 << 10, ..MessageIndex::new(any_queue(), 0) };
+        let mut index =
+            MessageIndex { max_bytes: 64 << 10, ..MessageIndex::new(any_queue(), Timestamp::UNIX_EPOCH) };
         (0..1_000).for_each(|number| index.add(message(number, &[], b"body")));
         index.finish();
         assert!(index.bytes() <= index.max_bytes && index.rows.len() < 1_000);
@@ -563,7 +567,10 @@ mod tests {
 
     #[test]
     fn full_index_counts_messages_without_adding_rows() {
-        let mut index = MessageIndex { row_bytes: MAX_ROW_BYTES - 1, ..MessageIndex::new(any_queue(), 0) };
+        let mut index = MessageIndex {
+            row_bytes: MAX_ROW_BYTES - 1,
+            ..MessageIndex::new(any_queue(), Timestamp::UNIX_EPOCH)
+        };
         (0..3).for_each(|number| index.add(message(number, &[], b"")));
         assert_eq!((index.rows.len(), index.read), (1, 3));
     }

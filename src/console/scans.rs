@@ -507,7 +507,7 @@ impl QueueScan {
 
     /// The index for `ready` messages. Drops the previous scan, unless an automatic read has memory for both.
     fn new_index(&self, queue: ReadableQueue, ready: u64) -> MessageIndex {
-        let mut index = MessageIndex::new(queue, self.id().unsigned_abs());
+        let mut index = MessageIndex::new(queue, self.started);
         let mut progress = self.progress();
         if let Some(previous) = progress.previous.take().filter(|_| self.trigger == ScanTrigger::DepthChange)
             && let Some(old) = &previous.progress().index

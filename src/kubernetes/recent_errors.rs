@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use redrive_replay::cause::row::CauseRow;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::message::Message;
-use redrive_replay::settings::millis;
+use redrive_replay::time::{TimestampExt, to_epoch_seconds};
 
 use crate::brokers::interface::{Broker, LockPolicy, MessageVisitor, OpenOptions, ScanError};
-use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::clock;
 use crate::replay_worker::survey::SurveyCounter;
 use crate::resources::RetryPipeline;
 
@@ -30,13 +31,13 @@ pub(crate) async fn read_recent_errors(
         ..OpenOptions::new("redrive recent errors", pipeline.spec.reader_options())
     };
     let samples = broker.read_recent_errors(pipeline.spec.vhost(), &name, options).await?;
-    Ok(to_causes(pipeline, samples, epoch_millis()))
+    Ok(to_causes(pipeline, samples, clock::now()))
 }
 
 /// An error that is older than the longest delay belongs to no retrying message.
-fn to_causes(pipeline: &RetryPipeline, samples: Vec<Message>, now: u64) -> Vec<CauseRow> {
+fn to_causes(pipeline: &RetryPipeline, samples: Vec<Message>, now: Timestamp) -> Vec<CauseRow> {
     let max_age = pipeline.longest_delay().unwrap_or_default() + AGE_MARGIN;
-    let oldest = now.saturating_sub(millis(max_age)) / 1_000;
+    let oldest = to_epoch_seconds(now.minus(max_age));
     let frameworks = pipeline.frameworks();
     let mut counter = SurveyCounter::new(PipelineQueues::default(), frameworks.clone());
     let recent = samples.into_iter().filter(|sample| frameworks.recorded_time(sample) >= Some(oldest));
@@ -73,7 +74,7 @@ mod tests {
         let mut pipeline = RetryPipeline::new("orders", serde_json::from_value(spec).unwrap());
         let samples = || vec![sample("Timeout", 700), sample("KeyError", 600), sample("KeyError", 5)];
         let first_seen = |pipeline: &RetryPipeline| {
-            let [row] = to_causes(pipeline, samples(), NOW as u64 * 1_000).try_into().unwrap();
+            let [row] = to_causes(pipeline, samples(), Timestamp::constant(NOW, 0)).try_into().unwrap();
             (row.id, NOW - row.period.first_seen.unwrap().as_second())
         };
 

@@ -1,9 +1,7 @@
 //! The time of a run.
 
-use std::time::Duration;
-
 use jiff::Timestamp;
-use redrive_replay::settings::to_epoch_millis;
+use redrive_replay::time::TimestampExt;
 use tokio::time::Instant;
 
 #[cfg(not(test))]
@@ -20,40 +18,25 @@ pub(crate) fn now() -> Timestamp {
     ORIGIN.0 + now.saturating_duration_since(ORIGIN.1) - ORIGIN.1.saturating_duration_since(now)
 }
 
-pub(super) fn elapsed_since(time: Timestamp) -> Duration {
-    now().duration_since(time).try_into().unwrap_or_default()
-}
-
-/// The time since 1970, as a run counts it.
-pub(crate) fn since_epoch() -> Duration {
-    now().as_duration().unsigned_abs()
-}
-
-/// Milliseconds since 1970.
-pub(crate) fn epoch_millis() -> u64 {
-    to_epoch_millis(now())
-}
-
 /// A monotonic wall clock: it reads the system time once, and counts from there.
 #[derive(Clone, Copy)]
 pub(super) struct WallClock {
-    began: Duration,
+    began: Timestamp,
     at: Instant,
 }
 
 impl WallClock {
     /// Starts at the current system time.
     pub(super) fn start() -> Self {
-        Self { began: since_epoch(), at: Instant::now() }
+        Self { began: now(), at: Instant::now() }
     }
 
-    /// The time since 1970.
-    pub(super) fn now(&self) -> Duration {
-        self.began + self.at.elapsed()
+    pub(super) fn now(&self) -> Timestamp {
+        self.began.plus(self.at.elapsed())
     }
 
     /// Converts a time of this clock to an `Instant`, for timers.
-    pub(super) fn instant(&self, moment: Duration) -> Instant {
-        self.at + moment.saturating_sub(self.began)
+    pub(super) fn instant(&self, moment: Timestamp) -> Instant {
+        self.at + moment.elapsed_since(self.began)
     }
 }

@@ -10,7 +10,7 @@ use redrive_replay::message::Message;
 use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
 
-use super::clock::epoch_millis;
+use super::clock;
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
 
 /// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
@@ -86,7 +86,7 @@ impl SurveyCounter {
     /// `queues` must include the routes.
     pub(crate) fn new(queues: PipelineQueues, frameworks: FrameworkTable) -> Self {
         let context = FailureContext { queues: &queues, frameworks: &frameworks };
-        let statistics = MessageStatistics::for_queue(context, &[], epoch_millis());
+        let statistics = MessageStatistics::for_queue(context, &[], clock::now());
         Self { queues, frameworks, statistics, messages: 0, unknown: 0, moved_by: None }
     }
 }

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use expect_test::expect_file;
+use jiff::Timestamp;
 use redrive_replay::dead_letter::rewrite::{Wire, header};
 use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use redrive_replay::plan::counts::{SelectionCounter, SelectionCounts};
@@ -22,6 +23,7 @@ use redrive_replay::selection::{CompiledSelection, Criteria};
 use redrive_replay::settings::{
     FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
 };
+use redrive_replay::time::to_epoch_seconds;
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
@@ -32,7 +34,7 @@ use crate::brokers::interface::Capabilities;
 use crate::cli::plan_with_causes;
 use crate::resources::{DlqReplay, ReplayPlan};
 
-const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
+const FENCE: RunFence = RunFence { count: 1_000, time: Timestamp::constant(1_764_460_800, 0) };
 
 pub(super) fn plan_of(
     input: &PlanInput<'_>,
@@ -130,7 +132,7 @@ fn dead_letter(number: u64) -> Message {
         ("reason".into(), HeaderValue::from(reason)),
         ("exchange".into(), HeaderValue::from("shop")),
         ("routing-keys".into(), HeaderValue::Array(vec![HeaderValue::from(key)])),
-        ("time".into(), HeaderValue::Timestamp(FENCE.time / 1_000 - number * 60)),
+        ("time".into(), HeaderValue::Timestamp(to_epoch_seconds(FENCE.time) - number * 60)),
     ]);
     let mut headers = HeaderTable::from([
         ("x-death".into(), HeaderValue::Array(vec![HeaderValue::Table(death)])),

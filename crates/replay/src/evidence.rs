@@ -15,9 +15,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use crate::results::progress::{
     ConsumerProgress, EvidenceGrade, FailureTime, FinishedMessages, Outlook, ProgressSample, QueueOrder,
 };
+use crate::time::TimestampExt;
 
 /// The time without evidence after which a run may move as many messages again. With the read that follows, that
 /// happens at least every two minutes.
@@ -47,7 +50,6 @@ pub(crate) struct Waiver {
     pub(crate) is_suspect: bool,
 }
 
-/// Times count from 1970.
 #[derive(Debug)]
 pub struct Evidence {
     progress: ConsumerProgress,
@@ -56,9 +58,9 @@ pub struct Evidence {
     /// Those of them that don't count as moved.
     duplicates: u64,
     /// The messages that were sent when the pending sample was requested, and that time.
-    pending: Option<(u64, Duration)>,
-    next_sample: Duration,
-    last_sample: Duration,
+    pending: Option<(u64, Timestamp)>,
+    next_sample: Timestamp,
+    last_sample: Timestamp,
     /// Why the last read has shown nothing.
     problem: Option<String>,
     is_target_missing: bool,
@@ -68,7 +70,7 @@ pub struct Evidence {
     /// Each number of committed messages, with the messages that were sent by then.
     commits: VecDeque<(u64, u64)>,
     corroborated: u64,
-    without_evidence_since: Option<Duration>,
+    without_evidence_since: Option<Timestamp>,
     waiver: Option<Waiver>,
     /// The finished and the returned messages at the last complete count.
     last_count: (u64, u64),
@@ -90,8 +92,8 @@ impl Evidence {
             sent: 0,
             duplicates: 0,
             pending: None,
-            next_sample: Duration::ZERO,
-            last_sample: Duration::ZERO,
+            next_sample: Timestamp::UNIX_EPOCH,
+            last_sample: Timestamp::UNIX_EPOCH,
             problem: None,
             is_target_missing: false,
             grade: EvidenceGrade::Proof,
@@ -118,14 +120,14 @@ impl Evidence {
     }
 
     /// When to read the consumers next. `None` while a read is pending, or could show nothing new.
-    pub(crate) fn next_sample(&self) -> Option<Duration> {
+    pub(crate) fn next_sample(&self) -> Option<Timestamp> {
         let is_known = self.progress.finished().certain >= self.sent
             && self.grade > EvidenceGrade::Contradicted
             && !self.progress.awaits_deliveries();
         (self.pending.is_none() && !is_known && self.sent > 0).then_some(self.next_sample)
     }
 
-    pub(crate) fn on_sample_requested(&mut self, now: Duration) {
+    pub(crate) fn on_sample_requested(&mut self, now: Timestamp) {
         self.pending = Some((self.sent, now));
     }
 
@@ -135,7 +137,7 @@ impl Evidence {
     }
 
     /// Returns whether the sample permits more than the last one.
-    pub(crate) fn on_sample(&mut self, sample: ConsumerSample, now: Duration) -> bool {
+    pub(crate) fn on_sample(&mut self, sample: ConsumerSample, now: Timestamp) -> bool {
         let Some((sent, requested)) = self.pending.take() else { return false };
         let before = (self.finished, self.waiver);
         let mut interval = MAX_SAMPLE_INTERVAL;
@@ -152,7 +154,7 @@ impl Evidence {
             ConsumerSample::Unreadable(why) | ConsumerSample::TargetMissing(why) => Some(why),
         };
         self.next_sample =
-            requested + interval.max(now.saturating_sub(requested) * (PAUSE_PER_READ_TIME + 1));
+            requested.plus(interval.max(now.elapsed_since(requested) * (PAUSE_PER_READ_TIME + 1)));
         self.update_waiver(sent, now);
         before != (self.finished, self.waiver)
     }
@@ -162,7 +164,7 @@ impl Evidence {
         self.progress.record_max_unfinished(sent, max_unfinished);
     }
 
-    fn record(&mut self, sent: u64, sample: &ProgressSample, requested: Duration) {
+    fn record(&mut self, sent: u64, sample: &ProgressSample, requested: Timestamp) {
         self.progress.record(sent, sample, requested);
         self.is_lag |= matches!(sample.target.order, QueueOrder::Offsets(_));
         // With retries, the end of the first attempt says nothing about a later failure.
@@ -192,14 +194,14 @@ impl Evidence {
     }
 
     /// A time without samples proves nothing, so it does not count.
-    fn update_waiver(&mut self, sent: u64, now: Duration) {
-        let has_gap = now > std::mem::replace(&mut self.last_sample, now) + DOUBLING_TIME;
+    fn update_waiver(&mut self, sent: u64, now: Timestamp) {
+        let has_gap = now > std::mem::replace(&mut self.last_sample, now).plus(DOUBLING_TIME);
         let outstanding = sent.saturating_sub(self.finished.presumed);
         let outlook =
             if self.problem.is_some() { Outlook::Unknown } else { self.progress.outlook(outstanding) };
         if has_gap || outstanding == 0 || outlook == Outlook::Unfinished || self.loses_failures {
             self.without_evidence_since = None;
-        } else if now >= *self.without_evidence_since.get_or_insert(now) + DOUBLING_TIME {
+        } else if now >= self.without_evidence_since.get_or_insert(now).plus(DOUBLING_TIME) {
             self.without_evidence_since = Some(now);
             let moved = sent.saturating_sub(self.duplicates);
             self.waiver = Some(Waiver { moved, is_suspect: outlook == Outlook::Suspect });
@@ -323,14 +325,14 @@ pub(crate) struct OtherFailureQueues {
     depths: BTreeMap<String, u64>,
     arrived: BTreeMap<String, u64>,
     /// When the queues were counted, and the finished messages by then.
-    counted: Option<(Duration, u64)>,
+    counted: Option<(Timestamp, u64)>,
 }
 
 impl OtherFailureQueues {
     /// Whether a check must count them, so that it includes the failures among the `finished` messages.
-    pub(crate) fn take_turn(&mut self, finished: u64, now: Duration) -> bool {
+    pub(crate) fn take_turn(&mut self, finished: u64, now: Timestamp) -> bool {
         let is_due =
-            self.counted.is_none_or(|(time, then)| then < finished || now >= time + MIN_SAMPLE_INTERVAL);
+            self.counted.is_none_or(|(time, then)| then < finished || now >= time.plus(MIN_SAMPLE_INTERVAL));
         if is_due {
             self.counted = Some((now, finished));
         }

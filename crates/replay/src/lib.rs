@@ -45,4 +45,5 @@ pub mod run;
 pub mod selection;
 pub mod settings;
 pub mod sqs;
+pub mod time;
 pub mod words;

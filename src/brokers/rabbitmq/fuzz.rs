@@ -1,5 +1,6 @@
 //! Fuzz targets for what a broker sends.
 
+use jiff::Timestamp;
 use lapin::BasicProperties;
 use lapin::protocol::basic::{gen_properties, parse_properties};
 use lapin::types::FieldTable;
@@ -22,7 +23,7 @@ use super::rows::RowSplitter;
 use super::wire::{BindingRow, ExchangeRow, PolicyRow, QueueRow};
 use crate::brokers::rabbitmq::convert;
 
-const FENCE: RunFence = RunFence { count: 1, time: 1_800_000_000_000 };
+const FENCE: RunFence = RunFence { count: 1, time: Timestamp::constant(1_800_000_000, 0) };
 const WIRE: Wire = Wire { frame_max: 1_024, max_body: None };
 
 /// A list splits into the same rows as with serde, for any chunk size, and no row decoder panics.

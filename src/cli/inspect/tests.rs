@@ -1,5 +1,6 @@
 use std::collections::HashMap;
 
+use jiff::Timestamp;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
@@ -46,7 +47,7 @@ fn output_with_coverage(
         trace_url: "https://traces/{traceId}".parse().ok(),
         ..InspectRequest::default()
     };
-    let mut counter = InspectionCounter::new(&queue, request, 0);
+    let mut counter = InspectionCounter::new(&queue, request, Timestamp::UNIX_EPOCH);
     messages.into_iter().for_each(|message| counter.visit(message));
     let mut report = counter.into_report(coverage);
     let commands = InspectCommands {

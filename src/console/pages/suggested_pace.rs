@@ -49,6 +49,7 @@ impl SuggestedPace {
 
 #[cfg(test)]
 mod tests {
+    use jiff::Timestamp;
     use redrive_replay::message::{HeaderValue, Message};
     use rstest::rstest;
 
@@ -70,7 +71,8 @@ mod tests {
         #[case] expected: SuggestedPace,
     ) {
         let queue = ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned());
-        let mut index = MessageIndex::new(ReadableQueue { key: "/id".parse().ok(), ..queue }, 0);
+        let mut index =
+            MessageIndex::new(ReadableQueue { key: "/id".parse().ok(), ..queue }, Timestamp::UNIX_EPOCH);
         for (error_type, id) in failures {
             let mut message = Message { body: format!(r#"{{"id": {id}}}"#).into(), ..Message::default() };
             let headers = [("x-error-type".to_owned(), HeaderValue::from(error_type))];

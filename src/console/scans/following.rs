@@ -144,7 +144,10 @@ mod tests {
         #[case] seconds: i64,
         #[case] is_confirmed: bool,
     ) {
-        let mut index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
+        let mut index = MessageIndex::new(
+            ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()),
+            Timestamp::UNIX_EPOCH,
+        );
         let mut message = Message::default();
         message.properties.headers = Some(
             [("x-error-time".to_owned(), HeaderValue::from("2026-01-01T00:00:00Z"))].into_iter().collect(),
@@ -193,7 +196,10 @@ mod tests {
         #[case] now: i64,
         #[case] is_read: bool,
     ) {
-        let index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
+        let index = MessageIndex::new(
+            ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()),
+            Timestamp::UNIX_EPOCH,
+        );
         let progress = ScanProgress {
             index: Some(index),
             change,

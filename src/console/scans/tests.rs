@@ -26,7 +26,7 @@ fn source(queue: &str) -> QueueSource {
 }
 
 fn empty_index() -> MessageIndex {
-    MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0)
+    MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), Timestamp::UNIX_EPOCH)
 }
 
 fn team_scans(bytes: usize) -> Scans {
@@ -132,7 +132,10 @@ fn depth_change_is_reported_and_repeats_only_an_empty_scan(
     #[case] change: Option<QueueChange>,
     #[case] is_repeated: bool,
 ) {
-    let index = Some(MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0));
+    let index = Some(MessageIndex::new(
+        ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()),
+        Timestamp::UNIX_EPOCH,
+    ));
     let depths = depth.map(|depth| ("q".to_owned(), depth)).into_iter().collect();
     let progress = ScanProgress { index, in_queue, depths, result: Some(Ok(())), ..ScanProgress::default() };
     assert_eq!(progress.depth_change(), change);

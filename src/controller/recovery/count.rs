@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use redrive_replay::keys::SharedHistory;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
@@ -16,7 +17,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::clock;
 use crate::replay_worker::keys::HistoryRead;
 use crate::replay_worker::plan::build_classifier;
 use crate::resources::{DlqReplay, RetryPipeline, UndatedMessages};
@@ -24,8 +25,8 @@ use crate::resources::{DlqReplay, RetryPipeline, UndatedMessages};
 /// What a count needs to know from the state of recovery.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CountRequest {
-    pub(super) excused_since: Option<u64>,
-    pub(super) after_rollout: Option<u64>,
+    pub(super) excused_since: Option<Timestamp>,
+    pub(super) after_rollout: Option<Timestamp>,
     pub(super) old_undated: Option<OldUndated>,
     /// Whether all undated messages count as old, because any of them may have been replayed.
     pub(super) headers_dropped: bool,
@@ -53,7 +54,7 @@ impl OldUndated {
 pub(crate) struct CountedDeadLetters {
     pub(super) census: DeadLetterCensus,
     pub(super) took: Duration,
-    pub(super) excused_since: Option<u64>,
+    pub(super) excused_since: Option<Timestamp>,
     /// `None` if the read may have missed messages.
     pub(super) old_undated: Option<OldUndated>,
 }
@@ -102,7 +103,7 @@ async fn scan(
     stored: &UndatedMessages,
     stop: &CancellationToken,
 ) -> Result<CountedDeadLetters, ScanError> {
-    let now = epoch_millis();
+    let now = clock::now();
     let began = Instant::now();
     let counter = RecoveryCounter {
         classifier: build_classifier(run, dlq.max_header_size())?,
@@ -129,13 +130,13 @@ async fn scan(
 async fn read_history(
     dlq: &dyn DeadLetterQueue,
     run: &RunSettings,
-    now: u64,
+    now: Timestamp,
     stop: &CancellationToken,
 ) -> Result<Option<SharedHistory>, ScanError> {
     let classifier = build_classifier(run, dlq.max_header_size())?;
     let read = HistoryRead {
         reads_work_topics: false,
-        ..HistoryRead::of_selection(run, classifier, RunFence { count: 0, time: now })
+        ..HistoryRead::of_selection(run, classifier, RunFence::at(0, now))
     };
     read.run(dlq, stop).await
 }
@@ -144,7 +145,7 @@ struct RecoveryCounter {
     classifier: ReplayClassifier,
     withheld: Arc<HashSet<Fingerprint>>,
     history: Option<SharedHistory>,
-    now: u64,
+    now: Timestamp,
     census: DeadLetterCensus,
 }
 

@@ -6,6 +6,7 @@ use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::timing::{RecoveryAction, RecoveryTiming};
 use redrive_replay::recovery::usual_traffic::UsualTraffic;
 use redrive_replay::selection::schedule::GiveUpReason;
+use redrive_replay::time::TimestampExt;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::pipeline::REPLAY_LIMIT_CATEGORY;
 use sha2::{Digest, Sha256};
@@ -15,7 +16,7 @@ use crate::resources::annotations::RECOVERY_OF;
 use crate::resources::conditions::{ReplayReason, shortened};
 use crate::resources::{
     BreakerMode, DlqReplay, QueueRole, Recovery, RecoveryOverload, RecoveryState, RecoveryStatus,
-    ReplayRecovery, RetryMode, RetryPipeline, Time, timestamp,
+    ReplayRecovery, RetryMode, RetryPipeline, Time,
 };
 
 /// The number of ended automatic replays that are kept for each pipeline.
@@ -46,8 +47,7 @@ pub(super) struct RecoveryFacts<'a> {
     pub(super) is_plan_outdated: bool,
     /// A recent failure, which is not retried yet.
     pub(super) failure: Option<&'a Blockage>,
-    /// Milliseconds since 1970.
-    pub(super) now: u64,
+    pub(super) now: Timestamp,
 }
 
 /// Why recovery can't replay.
@@ -56,7 +56,7 @@ pub(super) struct Blockage {
     pub(super) reason: &'static str,
     pub(super) message: String,
     /// The time of the next attempt; `None` if recovery waits for a change.
-    pub(super) until: Option<u64>,
+    pub(super) until: Option<Timestamp>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -160,7 +160,7 @@ fn replaying(name: &str, last: &RecoveryStatus) -> RecoveryStatus {
 }
 
 /// Whether a user's replay has started, or waits only for its turn.
-fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
+fn needs_turn(replay: &DlqReplay, now: Timestamp) -> bool {
     let is_only_a_plan = replay.spec.dry_run
         || replay.spec.suspend
         || replay.phase() != Some(ReplayReason::Scheduled)
@@ -169,7 +169,7 @@ fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
 }
 
 /// Whether a user's replay needs the whole queue, or withholds messages and its plan doesn't say which.
-fn blocks_recovery(replay: &DlqReplay, now: u64) -> bool {
+fn blocks_recovery(replay: &DlqReplay, now: Timestamp) -> bool {
     match replay.withholds_messages() {
         // A list in memory would be lost at a restart, and a rejection lasts longer.
         true if replay.is_rejected() && replay.finding(FindingCode::PlanNotStored).is_some() => true,
@@ -231,7 +231,7 @@ fn advance(
         last.given_up = Some(given_up.values().sum::<u64>().cast_signed());
         last.given_up_because = explanation::given_up(&given_up);
     }
-    let waiting = |reason, message: &str, until: Option<u64>| RecoveryStatus {
+    let waiting = |reason, message: &str, until: Option<Timestamp>| RecoveryStatus {
         next_attempt: until.and_then(to_time),
         ..with_state(&last, RecoveryState::Waiting, reason, message)
     };
@@ -300,7 +300,7 @@ fn create(
     let limit = i32::try_from(facts.usual.default_limit()).ok();
     let observed = ReplayRecovery {
         others_succeed,
-        excused_since: facts.timing.excused_since().and_then(|since| timestamp(since / 1_000)).map(Time),
+        excused_since: facts.timing.excused_since().map(Timestamp::to_whole_seconds).map(Time),
         searches_all: facts.timing.searches_all(facts.now),
         recent_successes: i64::try_from(facts.timing.recent_successes()).ok().filter(|count| *count > 0),
         default_limit: limit,
@@ -310,7 +310,7 @@ fn create(
     let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, limit, facts.overload) else {
         return (RecoveryStep::Wait, last.clone());
     };
-    let now = timestamp(facts.now / 1_000).unwrap_or(Timestamp::UNIX_EPOCH);
+    let now = facts.now.to_whole_seconds();
     let replay_name = format!("{}-recovery-{}", name_prefix(&name), now.strftime("%Y%m%d-%H%M%S"));
     let mut replay = DlqReplay::new(&replay_name, spec);
     replay.metadata.namespace = pipeline.namespace();

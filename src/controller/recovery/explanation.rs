@@ -2,28 +2,30 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use redrive_replay::recovery::timing::RecoveryTiming;
 use redrive_replay::selection::schedule::GiveUpReason;
+use redrive_replay::time::to_epoch_millis;
 
 use crate::resources::{GivenUpMessages, RecoveryStatus, Time, timestamp};
 
 /// Rounds up, because the status has whole seconds.
-pub(super) fn to_time(millis: u64) -> Option<Time> {
-    timestamp(millis.div_ceil(1_000)).map(Time)
+pub(super) fn to_time(time: Timestamp) -> Option<Time> {
+    timestamp(to_epoch_millis(time).div_ceil(1_000)).map(Time)
 }
 
-pub(super) fn describe_time(millis: u64) -> String {
-    to_time(millis).map(|time| time.0.to_string()).unwrap_or_default()
+pub(super) fn describe_time(time: Timestamp) -> String {
+    to_time(time).map(|time| time.0.to_string()).unwrap_or_default()
 }
 
-pub(super) fn outage(until: u64) -> String {
+pub(super) fn outage(until: Timestamp) -> String {
     format!(
         "messages fail and none succeeds, so recovery tests again at {}, or as soon as one succeeds",
         describe_time(until)
     )
 }
 
-pub(super) fn unknown(until: u64) -> String {
+pub(super) fn unknown(until: Timestamp) -> String {
     format!(
         "the result of the last test is unknown, because its messages have neither finished nor failed, so recovery \
          tests again at {}: check the consumers, and set recovery.failureTime if they delay failed messages",
@@ -31,7 +33,7 @@ pub(super) fn unknown(until: u64) -> String {
     )
 }
 
-pub(super) fn scheduled(timing: &RecoveryTiming, until: u64) -> String {
+pub(super) fn scheduled(timing: &RecoveryTiming, until: Timestamp) -> String {
     let time = describe_time(until);
     let count = timing.count().unwrap_or_default();
     if count.due == 0 && count.next_due == Some(until) {

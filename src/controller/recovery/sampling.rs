@@ -9,7 +9,7 @@ use redrive_replay::settings::thresholds::STATISTICS_INTERVAL;
 use tokio::time::{Instant, sleep_until};
 
 use crate::brokers::interface::{BrokerError, QueueObserver};
-use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::clock;
 use crate::resources::{QueueRole, RetryPipeline};
 
 /// The minimum time between two samples on one broker.
@@ -62,7 +62,7 @@ impl PipelineSampler {
         let activity = broker.read_activity(vhost, &pipeline.spec.source.queue.name).await?;
         let Some(dead_letters) = broker.count_messages(vhost, dlq).await? else { return Ok(None) };
         let counters = TrafficSample {
-            time: epoch_millis(),
+            time: clock::now(),
             delivered: activity.delivered,
             acknowledged: activity.acknowledged,
             held: activity.held,

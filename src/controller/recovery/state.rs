@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use kube::ResourceExt;
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
@@ -15,7 +16,7 @@ use redrive_replay::recovery::usual_traffic::UsualTraffic;
 use redrive_replay::settings::thresholds::{
     HOLD_TIME, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TICK, WINDOW,
 };
-use redrive_replay::settings::{millis, to_epoch_millis};
+use redrive_replay::time::TimestampExt;
 
 use super::breaker;
 use super::count::{CountRequest, CountedDeadLetters, OldUndated};
@@ -26,7 +27,7 @@ use crate::brokers::interface::{BrokerError, ScanError};
 use crate::controller::consumer_verdicts::LastConsumerCheck;
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{
-    DlqReplay, RecoveryOverload, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time, timestamp,
+    DlqReplay, RecoveryOverload, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time,
 };
 
 /// What follows from one generation of a pipeline's spec.
@@ -89,8 +90,8 @@ pub(crate) struct PipelineRecovery {
     withholding: BTreeSet<String>,
     failure: Option<Blockage>,
     /// Since when all samples have failed; `unread_since` is the same for counts.
-    unsampled_since: Option<u64>,
-    unread_since: Option<u64>,
+    unsampled_since: Option<Timestamp>,
+    unread_since: Option<Timestamp>,
     /// The first read shows whether recovery can work at all, so even an empty DLQ gets it.
     has_read: bool,
     replay: Option<OpenReplay>,
@@ -98,7 +99,7 @@ pub(crate) struct PipelineRecovery {
 
 impl PipelineRecovery {
     /// Continues from the status and the `replays` of an earlier process.
-    pub(crate) fn new(pipeline: &RetryPipeline, replays: &[&DlqReplay], now: u64) -> Self {
+    pub(crate) fn new(pipeline: &RetryPipeline, replays: &[&DlqReplay], now: Timestamp) -> Self {
         let status = pipeline.recovery_status().cloned().unwrap_or_default();
         let mut recovery = Self {
             rule: CheckedRule::of(pipeline),
@@ -124,7 +125,7 @@ impl PipelineRecovery {
             has_read: false,
             replay: None,
         };
-        let Some(created) = status.last_attempt.map(|time| to_epoch_millis(time.0)) else { return recovery };
+        let Some(created) = status.last_attempt.map(|time| time.0) else { return recovery };
         let last = replays.iter().find(|replay| replay.metadata.name == status.replay);
         if last.and_then(|last| last.spec.recovery.as_ref()).is_none_or(|rule| !rule.others_succeed) {
             recovery.timing.assume_failing();
@@ -159,7 +160,7 @@ impl PipelineRecovery {
         self.old_undated.as_ref().map(|old| old.messages.clone())
     }
 
-    pub(crate) fn on_sample(&mut self, sample: Result<Option<PipelineSample>, BrokerError>, now: u64) {
+    pub(crate) fn on_sample(&mut self, sample: Result<Option<PipelineSample>, BrokerError>, now: Timestamp) {
         self.failure.take_if(|failure| failure.until.is_none_or(|until| until <= now));
         self.unsampled_since.take_if(|_| sample.is_ok());
         self.is_sampled = matches!(sample, Ok(Some(_)));
@@ -183,14 +184,14 @@ impl PipelineRecovery {
     }
 
     /// `None` if the DLQ is known to be empty, and needs no read.
-    pub(crate) fn begin_count(&mut self, now: u64) -> Option<CountRequest> {
+    pub(crate) fn begin_count(&mut self, now: Timestamp) -> Option<CountRequest> {
         let is_empty = self.traffic.last().is_some_and(|sample| sample.dead_letters == 0);
         if is_empty && self.old_undated.is_none() {
             self.old_undated = Some(OldUndated::new(&self.rule.dlq, HashSet::new()));
         }
         let request = CountRequest {
             excused_since: self.timing.excused_since(),
-            after_rollout: self.untested_rollout.as_ref().map(|end| to_epoch_millis(end.0)),
+            after_rollout: self.untested_rollout.as_ref().map(|end| end.0),
             old_undated: self.old_undated.clone(),
             headers_dropped: self.headers_dropped,
             withheld: Arc::default(),
@@ -205,7 +206,7 @@ impl PipelineRecovery {
         Some(request)
     }
 
-    pub(crate) fn on_count(&mut self, result: Result<CountedDeadLetters, ScanError>, now: u64) {
+    pub(crate) fn on_count(&mut self, result: Result<CountedDeadLetters, ScanError>, now: Timestamp) {
         self.unread_since.take_if(|_| result.is_ok());
         self.has_read |= result.is_ok();
         match result {
@@ -228,27 +229,32 @@ impl PipelineRecovery {
                 let address = self.rule.address_setting;
                 let message =
                     format!("{error}: check {address} and the credentials in the connection Secret");
-                self.fail(UNREADABLE, message, Some(now + millis(TEST_INTERVAL)));
+                self.fail(UNREADABLE, message, Some(now.plus(TEST_INTERVAL)));
             }
             // Such as a survey that holds the lock for some seconds.
             Err(error) if error.can_pass() && !has_lasted(&mut self.unread_since, now) => {
                 tracing::debug!(%error, "recovery can't read the queue, and tries again");
             }
-            Err(error) => self.fail(UNREADABLE, error.to_string(), Some(now + millis(TEST_INTERVAL))),
+            Err(error) => self.fail(UNREADABLE, error.to_string(), Some(now.plus(TEST_INTERVAL))),
         }
     }
 
-    pub(crate) fn on_created(&mut self, name: String, now: u64) {
+    pub(crate) fn on_created(&mut self, name: String, now: Timestamp) {
         self.replay = Some(OpenReplay { name, is_cancelled: false, is_plan_outdated: false });
-        self.timing.on_replay_created(now / 1_000 * 1_000);
+        self.timing.on_replay_created(now.to_whole_seconds());
     }
 
     /// Only a refusal is likely to last.
-    pub(crate) fn on_failed_creation(&mut self, error: &dyn std::fmt::Display, is_forbidden: bool, now: u64) {
+    pub(crate) fn on_failed_creation(
+        &mut self,
+        error: &dyn std::fmt::Display,
+        is_forbidden: bool,
+        now: Timestamp,
+    ) {
         let advice = if is_forbidden { "; check its role" } else { "" };
         let delay = if is_forbidden { TEST_INTERVAL } else { WINDOW };
         let message = format!("the operator can't create a DlqReplay{advice}: {error}");
-        self.fail("ReplayFailed", message, Some(now + millis(delay)));
+        self.fail("ReplayFailed", message, Some(now.plus(delay)));
     }
 
     /// Notices edits of the pipeline, and replays that begin or cease to withhold messages. Returns whether that
@@ -257,7 +263,7 @@ impl PipelineRecovery {
         &mut self,
         pipeline: &RetryPipeline,
         replays: &[&DlqReplay],
-        now: u64,
+        now: Timestamp,
     ) -> bool {
         let is_edited = self.rule.generation != pipeline.metadata.generation;
         if is_edited {
@@ -279,7 +285,7 @@ impl PipelineRecovery {
     }
 
     /// Returns whether a rollout has ended that needs a test.
-    fn notice_rollout(&mut self, pipeline: &RetryPipeline, now: u64) -> bool {
+    fn notice_rollout(&mut self, pipeline: &RetryPipeline, now: Timestamp) -> bool {
         let untested = pipeline.last_rollout_end().filter(|end| Some(*end) > self.tested_rollout.as_ref());
         let is_new = untested.is_some() && untested != self.untested_rollout.as_ref();
         if is_new {
@@ -295,7 +301,7 @@ impl PipelineRecovery {
         pipeline: &RetryPipeline,
         replays: &[&DlqReplay],
         consumers: LastConsumerCheck,
-        now: u64,
+        now: Timestamp,
     ) -> (RecoveryStep, Option<RecoveryStatus>) {
         self.track_replay(pipeline, replays, now);
         let open = replays.iter().filter(|replay| replay.summary().is_none() && !replay.spec.suspend);
@@ -321,7 +327,7 @@ impl PipelineRecovery {
         if let Some(status) = &mut status {
             let is_blocked = breaker::prevents_draining(pipeline, status, replays);
             let traffic = self.is_sampled.then_some(&self.traffic);
-            let time = Time(timestamp(now / 1_000).unwrap_or_default());
+            let time = Time(now.to_whole_seconds());
             status.circuit_breaker = breaker::next(
                 pipeline,
                 &mut self.breaker,
@@ -345,7 +351,7 @@ impl PipelineRecovery {
     }
 
     /// Notices the start and the end of an automatic replay.
-    fn track_replay(&mut self, pipeline: &RetryPipeline, replays: &[&DlqReplay], now: u64) {
+    fn track_replay(&mut self, pipeline: &RetryPipeline, replays: &[&DlqReplay], now: Timestamp) {
         if let Some(running) =
             replays.iter().find(|replay| replay.is_automatic() && replay.summary().is_none())
         {
@@ -364,12 +370,12 @@ impl PipelineRecovery {
         }
         self.overload.take_if(|overload| {
             let applies = pipeline.spec.recovery.as_ref().is_some_and(|rule| overload.applies_to(rule));
-            !applies || to_epoch_millis(overload.until.0) <= now
+            !applies || overload.until.0 <= now
         });
     }
 
     /// `ended` is `None` if a user has deleted the replay.
-    fn on_ended(&mut self, open: &OpenReplay, ended: Option<&DlqReplay>, now: u64) {
+    fn on_ended(&mut self, open: &OpenReplay, ended: Option<&DlqReplay>, now: Timestamp) {
         use ReplayReason::{ApprovalUnverifiable, Cancelled, Failed, PreflightFailed, Unroutable};
         let result = ended.and_then(result_of).unwrap_or_default();
         tracing::info!(replay = open.name, ?result, "an automatic replay has ended");
@@ -384,7 +390,7 @@ impl PipelineRecovery {
             {
                 let message =
                     format!("the replay {} ended as {}: {}", open.name, summary.result, summary.message);
-                self.fail("ReplayFailed", message, Some(now + millis(HOLD_TIME)));
+                self.fail("ReplayFailed", message, Some(now.plus(HOLD_TIME)));
             }
             Some(_) => {
                 let tested = ended.and_then(|replay| replay.spec.recovery.as_ref()?.after_rollout.clone());
@@ -395,10 +401,10 @@ impl PipelineRecovery {
         }
     }
 
-    fn remember_overload(&mut self, pipeline: &RetryPipeline, ended: &DlqReplay, now: u64) {
+    fn remember_overload(&mut self, pipeline: &RetryPipeline, ended: &DlqReplay, now: Timestamp) {
         let Some(rate) = ended.progress().and_then(|progress| progress.harmful_rate) else { return };
         if let Some(limit) = self.usual.limit_below(rate.unsigned_abs())
-            && let Some(until) = to_time(now + millis(RATE_MEMORY))
+            && let Some(until) = to_time(now.plus(RATE_MEMORY))
         {
             let pace = pipeline.spec.recovery.as_ref().and_then(|rule| rule.rate());
             self.overload = Some(RecoveryOverload { rate, limit: limit.cast_signed(), until, pace });
@@ -406,27 +412,22 @@ impl PipelineRecovery {
     }
 
     /// Records a failure. Without a time, the next pass retries.
-    fn fail(&mut self, reason: &'static str, message: String, until: Option<u64>) {
+    fn fail(&mut self, reason: &'static str, message: String, until: Option<Timestamp>) {
         self.failure.get_or_insert(Blockage { reason, message, until });
     }
 
-    fn stand_back(&mut self, now: u64) {
+    fn stand_back(&mut self, now: Timestamp) {
         self.timing.restart(true, now);
         self.failure = None;
     }
 }
 
 /// A status with a next step is valid for a test interval after that step. It is renewed when half of that is left.
-fn valid_until(status: &RecoveryStatus, now: u64) -> Option<Time> {
+fn valid_until(status: &RecoveryStatus, now: Timestamp) -> Option<Time> {
     let is_working = status.state == RecoveryState::Replaying || status.reason == "Checking";
-    let next_step = status
-        .next_attempt
-        .as_ref()
-        .map(|time| to_epoch_millis(time.0))
-        .or(is_working.then_some(now))?
-        .max(now);
-    let latest = to_time(next_step + millis(TEST_INTERVAL));
-    let earliest = to_time(next_step + millis(TEST_INTERVAL) / 2);
+    let next_step = status.next_attempt.as_ref().map(|time| time.0).or(is_working.then_some(now))?.max(now);
+    let latest = to_time(next_step.plus(TEST_INTERVAL));
+    let earliest = to_time(next_step.plus(TEST_INTERVAL / 2));
     if (&earliest..=&latest).contains(&&status.valid_until) { status.valid_until.clone() } else { latest }
 }
 
@@ -444,6 +445,6 @@ fn result_of(replay: &DlqReplay) -> Option<AttemptResult> {
 }
 
 /// Records a failure, and returns whether failures have lasted long enough to be reported.
-fn has_lasted(since: &mut Option<u64>, now: u64) -> bool {
-    now.saturating_sub(*since.get_or_insert(now)) >= millis(TEST_INTERVAL)
+fn has_lasted(since: &mut Option<Timestamp>, now: Timestamp) -> bool {
+    now.elapsed_since(*since.get_or_insert(now)) >= TEST_INTERVAL
 }

@@ -26,7 +26,7 @@ use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::controller::dlq_replay::{recovery_inputs, resolve};
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::retry_pipeline::{current, uid};
-use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::clock;
 use crate::resources::{DlqReplay, RetryPipeline};
 
 type CountResult = Result<CountedDeadLetters, ScanError>;
@@ -76,7 +76,7 @@ impl RecoveryTask {
             name: PipelineName::of(pipeline),
             uid: uid(pipeline),
             sampler: PipelineSampler::default(),
-            state: PipelineRecovery::new(pipeline, &Vec::from_iter(&replays), epoch_millis()),
+            state: PipelineRecovery::new(pipeline, &Vec::from_iter(&replays), clock::now()),
             count: None,
         }
     }
@@ -111,11 +111,11 @@ impl RecoveryTask {
             return Ok(());
         }
         let sample = self.sample(seen).await;
-        self.state.on_sample(sample, epoch_millis());
+        self.state.on_sample(sample, clock::now());
         let pipeline = current(self.stored().ok_or(WriteError::Gone)?, &self.context).await?;
         let replays = self.replays(&pipeline).await?;
         let replays = Vec::from_iter(&replays);
-        if self.state.notice_changes(&pipeline, &replays, epoch_millis()) {
+        if self.state.notice_changes(&pipeline, &replays, clock::now()) {
             self.stop_count().await;
         }
         self.collect_count().await;
@@ -123,7 +123,7 @@ impl RecoveryTask {
         let has_budget = self.context.budget_of(&self.uid).is_none_or(|budget| budget.may_survey());
         self.state.timing.set_budget(has_budget);
         let consumers = self.context.consumer_verdicts.get(&self.uid);
-        let (step, status) = self.state.next_step(&pipeline, &replays, consumers, epoch_millis());
+        let (step, status) = self.state.next_step(&pipeline, &replays, consumers, clock::now());
         if let Some(status) = status.as_ref().filter(|status| pipeline.recovery_status() != Some(status)) {
             tracing::info!(
                 pipeline = ?self.name,
@@ -165,11 +165,11 @@ impl RecoveryTask {
             RecoveryStep::StandBack => self.stop_count().await,
             RecoveryStep::Count => self.start_count(pipeline).await?,
             RecoveryStep::Create(replay) => {
-                let now = epoch_millis();
+                let now = clock::now();
                 self.charge_reads(self.state.timing.read_time() * READS_PER_TEST);
                 match written(self.create(*replay)).await {
                     Ok(created) => self.state.on_created(created.name_any(), now),
-                    Err(error) => self.state.on_failed_creation(&error, error.is_forbidden(), epoch_millis()),
+                    Err(error) => self.state.on_failed_creation(&error, error.is_forbidden(), clock::now()),
                 }
             }
             RecoveryStep::Cancel(name) => {
@@ -204,7 +204,7 @@ impl RecoveryTask {
         if self.count.is_some() {
             return Ok(());
         }
-        let Some(mut request) = self.state.begin_count(epoch_millis()) else { return Ok(()) };
+        let Some(mut request) = self.state.begin_count(clock::now()) else { return Ok(()) };
         request.withheld = recovery_inputs::withheld_messages(&pipeline, &self.context).await?;
         let context = self.context.clone();
         let limits = self.limits.clone();
@@ -224,7 +224,7 @@ impl RecoveryTask {
         if let Ok(counted) = &result {
             self.charge_reads(counted.took);
         }
-        self.state.on_count(result, epoch_millis());
+        self.state.on_count(result, clock::now());
     }
 
     /// Waits until the scan has requeued its messages in their order.

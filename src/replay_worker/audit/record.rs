@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use redrive_replay::edit::EditRecord;
 use redrive_replay::message::{HeaderTable, HeaderValue};
-use redrive_replay::settings::from_epoch_millis;
+use redrive_replay::time::TimestampExt;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -142,7 +142,7 @@ impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
             target: entry.target.clone().map(place),
             outcome,
             edit: entry.edit.clone(),
-            time: from_epoch_millis(entry.time).to_string(),
+            time: entry.time.to_whole_millis().to_string(),
             headers: about.headers.iter().filter_map(kept).collect(),
             about: subject,
         }
@@ -222,7 +222,7 @@ mod tests {
             target,
             fingerprint: None,
             replay_id: Some("id".to_owned()),
-            time: 1_800_000_000_123,
+            time: Timestamp::constant(1_800_000_000, 123_456_789),
         }
     }
 

@@ -79,6 +79,7 @@ pub(crate) fn stored_records(stored: &[u8]) -> impl Iterator<Item = AuditRecord>
 #[cfg(test)]
 mod tests {
     use redrive_replay::message::Message;
+    use redrive_replay::time::from_epoch_millis;
     use sha2::{Digest, Sha256};
 
     use super::super::record::AuditSubject;
@@ -97,7 +98,7 @@ mod tests {
             past: AuditedPast::default(),
             target: None,
             replay_id: Some(random[32..].to_owned()),
-            time: number,
+            time: from_epoch_millis(number),
         };
         AuditRecord::new(AuditSubject::default(), &moved)
     }

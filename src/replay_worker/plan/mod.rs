@@ -291,7 +291,7 @@ pub(crate) fn build_classifier(
     let selection =
         CompiledSelection::new(run.criteria.clone(), run.allow_body)?.with_frameworks(run.frameworks.clone());
     let wire = Wire { frame_max: max_header_size, max_body: None };
-    let clock = Box::new(clock::epoch_millis);
+    let clock = Box::new(clock::now);
     let classifier = ReplayClassifier::new(selection, run.target.clone(), run.rewriting.clone(), wire, clock);
     let groups = run.planned.groups.as_ref().map(|list| GroupScope {
         groups: list.to_groups(),

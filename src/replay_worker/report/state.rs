@@ -1,13 +1,12 @@
 //! The state of a worker. Its status is derived from it, and read back only to resume.
 
-use std::time::Duration;
-
 use jiff::Timestamp;
 use redrive_replay::engine::outcome::{Checkpoint, Counts};
 use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::policy::PolicyFindings;
 use redrive_replay::run::{PartActivity, PartState};
-use redrive_replay::settings::{RunFence, from_epoch_millis, millis, to_epoch_millis};
+use redrive_replay::settings::RunFence;
+use redrive_replay::time::TimestampExt;
 
 use super::causes::{to_moved_causes, to_replayed_by_cause};
 use crate::resources::conditions::{cut, shortened};
@@ -66,10 +65,7 @@ impl WorkerState {
             checkpoint: to_checkpoint(saved),
             activity: PartActivity { stage: saved.stage(), why: saved.message.clone(), until: None },
             findings: PolicyFindings {
-                next_test: saved
-                    .next_test
-                    .as_ref()
-                    .map(|time| Duration::from_millis(to_epoch_millis(time.0))),
+                next_test: saved.next_test.as_ref().map(|time| time.0),
                 returned: count(saved.returned),
                 unfinished: count(saved.unfinished),
                 harmful_rate: saved.harmful_rate.map(i32::unsigned_abs),
@@ -155,21 +151,17 @@ fn to_number(count: u64) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }
 
-fn to_time(since_epoch: Duration) -> Time {
-    second(from_epoch_millis(millis(since_epoch)))
-}
-
 /// A time in the precision of the status. `x-death` has whole seconds too, so the same deaths stay after a fence.
-fn second(time: Timestamp) -> Time {
-    Time(Timestamp::from_second(time.as_second()).unwrap_or(time))
+fn to_time(time: Timestamp) -> Time {
+    Time(time.to_whole_seconds())
 }
 
 fn from_checkpoint(
     Checkpoint { fence, counts, started, under_way, in_flight }: &Checkpoint,
 ) -> ReplayProgress {
     ReplayProgress {
-        fence: Some(resources::Fence { count: to_number(fence.count), time: second(fence.timestamp()) }),
-        started: started.map(from_epoch_millis).map(second),
+        fence: Some(resources::Fence { count: to_number(fence.count), time: to_time(fence.time) }),
+        started: started.map(to_time),
         under_way: to_number(*under_way),
         in_flight: to_number(*in_flight),
         examined: to_number(counts.examined),
@@ -210,7 +202,7 @@ fn to_checkpoint(progress: &ReplayProgress) -> Option<Checkpoint> {
         uncounted: number(progress.uncounted.unwrap_or_default()),
         disappeared: number(progress.disappeared.unwrap_or_default()),
     };
-    let started = progress.started.as_ref().map(|time| to_epoch_millis(time.0));
+    let started = progress.started.as_ref().map(|time| time.0);
     let under_way = number(progress.under_way);
     let in_flight = number(progress.in_flight);
     Some(Checkpoint { fence, counts, started, under_way, in_flight })
@@ -248,8 +240,8 @@ mod tests {
 
     #[test]
     fn checkpoint_survives_a_round_trip_through_the_status() {
-        let fence = RunFence { count: 11, time: 1_800_000_000_000 };
-        let started = Some(1_800_000_001_000);
+        let fence = RunFence { count: 11, time: Timestamp::constant(1_800_000_000, 0) };
+        let started = Some(Timestamp::constant(1_800_000_001, 0));
         let checkpoint = Checkpoint { fence, counts: counts(), started, under_way: 12, in_flight: 13 };
         let progress = from_checkpoint(&checkpoint);
         let json = serde_json::to_value(&progress).unwrap();

@@ -1,7 +1,5 @@
 //! The workers of one run, as its driver sees them.
 
-use std::time::Duration;
-
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use redrive_replay::count::Count;
@@ -67,7 +65,7 @@ impl<'a> RunWorkers<'a> {
             limits.resources.mean_size = sizes.max().unwrap_or_default();
         }
         let controls = self.first().supervision.controls.borrow().clone();
-        Run::new(parts, options, limits, controls, clock::since_epoch())
+        Run::new(parts, options, limits, controls, clock::now())
     }
 
     fn steering(self) -> RunSteering {
@@ -81,7 +79,7 @@ impl<'a> RunWorkers<'a> {
 }
 
 impl RunHost for RunWorkers<'_> {
-    fn report(&self, run: &Run, _: Duration) {
+    fn report(&self, run: &Run) {
         self.0.iter().zip(run.parts()).for_each(|(worker, part)| worker.show(part.state()));
     }
 

@@ -26,7 +26,7 @@ use futures::stream::BoxStream;
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::evidence::Evidence;
 use redrive_replay::run::{Part, ReplayStage};
-use redrive_replay::settings::from_epoch_millis;
+use redrive_replay::time::TimestampExt;
 use tokio_util::sync::CancellationToken;
 
 use self::host::RunWorkers;
@@ -307,8 +307,8 @@ impl Worker {
     /// The deadline counts from the first moved message, or else from the admission.
     fn is_past_deadline(&self) -> bool {
         let WorkerPlan { admitted, run, .. } = &self.task.plan;
-        let started = self.progress.part().checkpoint.and_then(|last| last.started).map(from_epoch_millis);
-        clock::elapsed_since(started.unwrap_or(*admitted)) >= run.limits.deadline
+        let started = self.progress.part().checkpoint.and_then(|last| last.started);
+        clock::now().elapsed_since(started.unwrap_or(*admitted)) >= run.limits.deadline
     }
 }
 

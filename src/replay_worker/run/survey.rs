@@ -18,6 +18,7 @@ use redrive_replay::run::ReturnQuery;
 use redrive_replay::selection::ExpressionError;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::settings::{MessageDecision, RunFence};
+use redrive_replay::time::from_epoch_millis;
 use tokio_util::sync::CancellationToken;
 
 use super::Worker;
@@ -186,7 +187,7 @@ impl MessageVisitor for SurveyReader {
             self.add(SurveyItem::FailedKey(key));
         }
         if let Some(time) = replayed_at {
-            self.add(SurveyItem::LastReplay { cause: paced.group.cause, time });
+            self.add(SurveyItem::LastReplay { cause: paced.group.cause, time: from_epoch_millis(time) });
         }
         match is_planned.then(|| self.classifier.classify(message, self.fence)) {
             Some(MessageDecision::Publish { over_limit, .. }) => {

@@ -1,7 +1,5 @@
 //! What the driver asks of the worker that has started a run.
 
-use std::time::Duration;
-
 use futures::future::BoxFuture;
 use redrive_replay::count::Count;
 use redrive_replay::policy::SurveyItem;
@@ -16,7 +14,7 @@ pub(crate) type SurveyFindings = mpsc::UnboundedSender<Vec<SurveyItem>>;
 
 pub(crate) trait RunHost: Send + Sync {
     /// Shows the state of the run. It is called at most five times a second, before each checkpoint, and at the end.
-    fn report(&self, run: &Run, now: Duration);
+    fn report(&self, run: &Run);
 
     /// `stop` ends a survey. An error ends the worker's part of the run.
     fn observe(

@@ -4,6 +4,7 @@ use std::error::Error;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use jiff::Timestamp;
 use redrive_replay::edit::EditRecord;
 use redrive_replay::engine::outcome::Checkpoint;
 use redrive_replay::message::Message;
@@ -26,8 +27,8 @@ pub(crate) struct MovedMessage {
     pub replay_id: Option<String>,
     /// The hashes of an edited message.
     pub edit: Option<EditRecord>,
-    /// Milliseconds since 1970.
-    pub time: u64,
+    /// When the message was recorded.
+    pub time: Timestamp,
 }
 
 /// Stores audit records and checkpoints.

@@ -8,7 +8,6 @@ use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::recovery::undated;
 use redrive_replay::results::progress::FailureTime;
 use redrive_replay::run::ReplayStage;
-use redrive_replay::settings::to_epoch_millis;
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::spec::Mode;
 use redrive_topology::validate::Problem;
@@ -118,7 +117,7 @@ impl RetryPipeline {
         settings.failure_time = self.failure_time(replay, checked);
         settings.wakes_consumers = replay.reaches_consumer_pods(self);
         let Some(observed) = &replay.recovery else { return };
-        settings.recovery.after_rollout = observed.after_rollout.as_ref().map(|time| to_epoch_millis(time.0));
+        settings.recovery.after_rollout = observed.after_rollout.as_ref().map(|time| time.0);
         settings.recovery.default_limit = observed.default_limit.map(i32::unsigned_abs);
         if self.spec.breaker_mode().is_some() {
             settings.recovery.skippable_retries = checked.tiers.len() as u64;

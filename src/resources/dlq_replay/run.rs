@@ -256,7 +256,7 @@ impl DlqReplaySpec {
         RecoveryScope {
             includes_unknown_age: recovery.include_unknown_age,
             includes_delivery_limit: has_native_retries,
-            excused_since: recovery.excused_since.map(|time| replay::to_epoch_millis(time.0)),
+            excused_since: recovery.excused_since.map(|time| time.0),
             searches_all: recovery.searches_all,
             recent_successes: recovery.recent_successes.unwrap_or_default().unsigned_abs(),
         }

@@ -3,7 +3,7 @@
 use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::nats::target::DeliveredSubject;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::settings::millis;
+use redrive_replay::time::millis;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,10 @@
 use std::time::Duration;
 
 use redrive_replay::results::progress::{ConsumerProgress, FailureTime, ProgressSample};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use crate::internal_tests::harness::{BrokerFixture, wait_until};
+use crate::replay_worker::clock;
 
 const BACKLOG: u32 = 30;
 const MOVED: u32 = 5;
@@ -23,12 +24,11 @@ pub(super) async fn finished_messages_never_exceed_the_record_of_a_slow_busy_con
     fixture.publish(0..BACKLOG).await;
     let mut progress = ConsumerProgress::new(read_sample().await.unwrap_or_default(), FailureTime::default());
     fixture.publish(moved.clone()).await;
-    let began = Instant::now();
     let mut published = moved.end;
     let mut finished = Vec::new();
 
     wait_until("the moved messages count as finished", async || {
-        let now = began.elapsed();
+        let now = clock::now();
         if let Some(sample) = read_sample().await {
             progress.record(MOVED.into(), &sample, now);
         }

@@ -4,6 +4,7 @@ use redrive_replay::dead_letter::failure::FailureContext;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::settings::KeptReason;
+use redrive_replay::time::to_epoch_millis;
 use rstest::rstest;
 
 use super::*;
@@ -81,7 +82,7 @@ fn message_that_another_work_queue_has_rejected_stays_whatever_its_header_says()
 fn recovery_takes_the_age_from_the_named_header() {
     let mut classifier = custom_classifier(&json!({"recovery": {"delays": ["1m"], "othersSucceed": false}}));
     let mut census = DeadLetterCensus::default();
-    for time in [FENCE.time - 600_000, 1_000_000_000] {
+    for time in [to_epoch_millis(FENCE.time) - 600_000, 1_000_000_000] {
         census.add(with_headers(&json!({"at": time})), false, None, &mut classifier, FENCE.time);
     }
     assert_eq!((census.count.due, census.count.given_up, census.undated.len()), (1, 1, 0));

@@ -1,5 +1,7 @@
 //! Redrive's headers have the types that the consumer accepts, and mean the same in both forms.
 
+use std::time::Duration;
+
 use redrive_replay::dead_letter::origin::{OriginWitness, origin};
 use redrive_replay::dead_letter::rewrite::{header, replays};
 use redrive_replay::framework::FrameworkTable;
@@ -58,7 +60,7 @@ fn both_forms_give_the_same_counts_origin_and_schedule(#[case] marker: &str) {
     assert_eq!((found.witness, found.routing_key.as_str()), (OriginWitness::Redrive, "order.placed"));
 
     // Its one automatic replay was excused, so that the first delay applies.
-    let delays = vec![std::time::Duration::from_secs(60)];
+    let delays = vec![Duration::from_secs(60)];
     let recovery = RecoverySchedule { delays, others_succeed: false, has_quarantine: false };
     let context = &RecoveryContext::default();
     let scheduler = MessageScheduler {
@@ -69,7 +71,7 @@ fn both_forms_give_the_same_counts_origin_and_schedule(#[case] marker: &str) {
         now: FENCE.time,
     };
     let schedule = scheduler.schedule(&returned).unwrap();
-    assert_eq!(schedule, MessageSchedule::Later(FENCE.time + 60_000));
+    assert_eq!(schedule, MessageSchedule::Later(FENCE.time + Duration::from_mins(1)));
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod header_types;
 mod reading;
 mod replaying;
 
+use jiff::Timestamp;
 use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::message::{HeaderValue, Message, MessageOrigin, Outgoing, Properties};
@@ -19,7 +20,7 @@ use serde_json::{Value, json};
 
 use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 
-const FENCE: RunFence = RunFence { count: 1, time: 1_900_000_000_000 };
+const FENCE: RunFence = RunFence { count: 1, time: Timestamp::constant(1_900_000_000, 0) };
 
 fn value(json: &Value) -> HeaderValue {
     match json {

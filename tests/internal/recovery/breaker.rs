@@ -1,10 +1,14 @@
 //! The circuit breaker, on counters that the broker updates every five seconds.
 
+use std::time::Duration;
+
+use jiff::Timestamp;
 use redrive_replay::recovery::retry_breaker::RetryBreaker;
 use redrive_replay::recovery::traffic::{TrafficHistory, TrafficSample};
+use redrive_replay::time::from_epoch_seconds;
 use rstest::rstest;
 
-use super::{SECOND, START};
+use super::START;
 use crate::resources::CircuitBreakerSpec;
 
 const RETRIES: u64 = 4;
@@ -31,7 +35,7 @@ fn switches(consumer: Consumer, seconds: u64, traffic: impl Fn(u64) -> (u64, u64
             2 => shown.dead_letters = real.dead_letters,
             _ => {}
         }
-        history.add(TrafficSample { time: START + second * SECOND, ..shown });
+        history.add(TrafficSample { time: START + Duration::from_secs(second), ..shown });
         if if is_open {
             breaker.closes(&history, &thresholds)
         } else {
@@ -106,10 +110,11 @@ fn breaker_counts_unacknowledged_deliveries_as_failed_only_if_retry_queues_grow(
     let mut history = TrafficHistory::default();
     history.add_with_retries(TrafficSample::default(), before);
     history.add_with_retries(
-        TrafficSample { time: SECOND, delivered: 40, ..TrafficSample::default() },
+        TrafficSample { time: from_epoch_seconds(1), delivered: 40, ..TrafficSample::default() },
         Some(after),
     );
-    let opened = RetryBreaker::new(0).opens(&history, &CircuitBreakerSpec::default().thresholds(1));
+    let opened = RetryBreaker::new(Timestamp::UNIX_EPOCH)
+        .opens(&history, &CircuitBreakerSpec::default().thresholds(1));
     assert_eq!(opened.map(|window| window.failures), failures);
 }
 
@@ -151,11 +156,11 @@ fn counter_reset_does_not_open_the_breaker() {
     let (mut history, thresholds) = (TrafficHistory::default(), CircuitBreakerSpec::default().thresholds(4));
     for (second, count) in [(0, 9_000), (5, 100), (10, 200)] {
         history.add(TrafficSample {
-            time: second * SECOND,
+            time: from_epoch_seconds(second),
             delivered: count,
             acknowledged: count,
             ..TrafficSample::default()
         });
-        assert_eq!(RetryBreaker::new(0).opens(&history, &thresholds), None);
+        assert_eq!(RetryBreaker::new(Timestamp::UNIX_EPOCH).opens(&history, &thresholds), None);
     }
 }

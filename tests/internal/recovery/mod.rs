@@ -6,21 +6,25 @@ mod schedule;
 mod simulation;
 mod thresholds;
 
+use std::time::Duration;
+
+use jiff::Timestamp;
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::message::{HeaderValue, Message};
 use redrive_replay::recovery::count::{DeadLetterCensus, RecoveryCount};
 use redrive_replay::selection::CompiledSelection;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::settings::{MessageDecision, RunFence};
+use redrive_replay::time::{to_epoch_millis, to_epoch_seconds};
 use redrive_testkit::lab::checked;
 use serde_json::{Value, json};
 
 use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
 
-const SECOND: u64 = 1_000;
-const MINUTE: u64 = 60 * SECOND;
-const HOUR: u64 = 60 * MINUTE;
-const START: u64 = 1_800_000_000 * SECOND;
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_mins(1);
+const HOUR: Duration = Duration::from_hours(1);
+const START: Timestamp = Timestamp::constant(1_800_000_000, 0);
 
 fn pipeline(more: &Value) -> RetryPipelineSpec {
     let mut spec = json!({"broker": {"secretRef": {"name": "s"}}, "source": {"queue": {"name": "orders"}}, "recovery": {}});
@@ -33,10 +37,10 @@ fn with_quarantine() -> Value {
 }
 
 /// The message after a consumer has reported this error.
-fn failed(mut message: Message, error: &str, now: u64) -> Message {
+fn failed(mut message: Message, error: &str, now: Timestamp) -> Message {
     message.properties.headers.get_or_insert_default().extend([
         ("x-error-type".to_owned(), HeaderValue::from(error)),
-        ("x-error-time".to_owned(), HeaderValue::Timestamp(now / SECOND)),
+        ("x-error-time".to_owned(), HeaderValue::Timestamp(to_epoch_seconds(now))),
     ]);
     message
 }
@@ -44,7 +48,7 @@ fn failed(mut message: Message, error: &str, now: u64) -> Message {
 fn count<'a>(
     spec: &RetryPipelineSpec,
     messages: impl IntoIterator<Item = &'a Message>,
-    now: u64,
+    now: Timestamp,
 ) -> RecoveryCount {
     let Replay(mut classifier, _) = Replay::new(spec, Some(false), now);
     let mut census = DeadLetterCensus::default();
@@ -57,21 +61,20 @@ struct Replay(ReplayClassifier, RunFence);
 
 impl Replay {
     /// `others_succeed` is `None` for a user's replay.
-    fn new(spec: &RetryPipelineSpec, others_succeed: Option<bool>, now: u64) -> Self {
+    fn new(spec: &RetryPipelineSpec, others_succeed: Option<bool>, now: Timestamp) -> Self {
         let replay =
             others_succeed.and_then(|succeed| spec.automatic_replay("orders", succeed)).unwrap_or_default();
         Self::of(spec, &replay, now)
     }
 
-    fn excusing(spec: &RetryPipelineSpec, since: u64, now: u64) -> Self {
+    fn excusing(spec: &RetryPipelineSpec, since: Timestamp, now: Timestamp) -> Self {
         let mut replay = spec.automatic_replay("orders", true).unwrap();
-        let since = jiff::Timestamp::from_millisecond(since.cast_signed()).unwrap();
         replay.recovery.as_mut().unwrap().excused_since = Some(Time(since));
         Self::of(spec, &replay, now)
     }
 
-    fn of(spec: &RetryPipelineSpec, replay: &DlqReplaySpec, now: u64) -> Self {
-        let name = RunName { namespace: "shop", name: &now.to_string(), uid: "u" };
+    fn of(spec: &RetryPipelineSpec, replay: &DlqReplaySpec, now: Timestamp) -> Self {
+        let name = RunName { namespace: "shop", name: &to_epoch_millis(now).to_string(), uid: "u" };
         let run = replay
             .to_pipeline_settings(name, &checked(&spec.to_topology()), &[], &ReplayPolicy::default())
             .unwrap();

@@ -1,10 +1,13 @@
 //! What recovery does with one message.
 
+use std::time::Duration;
+
+use jiff::Timestamp;
 use redrive_replay::message::{HeaderTable, HeaderValue, Message};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::{HOUR, MINUTE, Replay, START, count, failed, pipeline, with_quarantine};
+use super::{HOUR, MINUTE, Replay, SECOND, START, count, failed, pipeline, with_quarantine};
 
 fn dead_letter() -> Message {
     failed(Message::default(), "Timeout", START)
@@ -29,7 +32,7 @@ fn asks_for_a_direct_reply() -> Message {
 }
 
 /// The message after automatic replays, a day apart, that have failed with these errors.
-fn after(errors: &[&str], others_succeed: bool) -> (Message, u64) {
+fn after(errors: &[&str], others_succeed: bool) -> (Message, Timestamp) {
     errors.iter().fold((dead_letter(), START), |(message, time), error| {
         let now = time + 24 * HOUR;
         let (replayed, _) =
@@ -58,7 +61,7 @@ fn after(errors: &[&str], others_succeed: bool) -> (Message, u64) {
 fn count_and_replay_agree_on_which_messages_are_due(
     #[case] message: Message,
     #[case] select: Value,
-    #[case] hours: u64,
+    #[case] hours: u32,
     #[case] due_and_given_up: (u64, u64),
 ) {
     let (spec, now) = (pipeline(&json!({"recovery": {"select": select}})), START + hours * HOUR);
@@ -90,7 +93,7 @@ fn message_that_a_released_version_has_marked_as_poison_stays_given_up() {
 fn message_that_is_too_young_for_the_selection_becomes_due_later() {
     let spec = pipeline(&json!({"recovery": {"select": {"olderThan": "10m"}}}));
     let due = count(&spec, [&dead_letter()], START).next_due.unwrap();
-    assert_eq!(due, START + 10 * MINUTE + 1);
+    assert_eq!(due, START + 10 * MINUTE + Duration::from_millis(1));
     assert_eq!(count(&spec, [&dead_letter()], due).due, 1);
 }
 
@@ -106,7 +109,7 @@ fn message_is_poison_only_if_it_repeats_one_cause_while_others_succeed(
 ) {
     let (message, time) = after(errors, others_succeed);
     assert_eq!(count(&pipeline(&json!({})), [&message], time).given_up == 1, errors.len() == 6);
-    let moved = Replay::new(&pipeline(&with_quarantine()), Some(false), time + 1_000).take(&message);
+    let moved = Replay::new(&pipeline(&with_quarantine()), Some(false), time + SECOND).take(&message);
     assert_eq!(moved.map(|(_, is_quarantined)| is_quarantined), is_poison.then_some(true));
 }
 
@@ -146,7 +149,9 @@ fn last_attempt_is_repeated_only_directly_after_its_replay() {
     let (message, time) = after(&["Timeout"; 6], true);
     let moved = Replay::excusing(&pipeline(&with_quarantine()), time, time + MINUTE).take(&message);
     assert_eq!(moved.map(|(_, is_quarantined)| is_quarantined), Some(false));
-    let later = Replay::excusing(&pipeline(&with_quarantine()), time + 1, time + MINUTE).take(&message);
+    let later =
+        Replay::excusing(&pipeline(&with_quarantine()), time + Duration::from_millis(1), time + MINUTE)
+            .take(&message);
     assert_eq!(later.map(|(_, is_quarantined)| is_quarantined), Some(true));
 }
 

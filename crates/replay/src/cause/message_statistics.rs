@@ -1,5 +1,7 @@
 //! Counts dead letters by cause, reason, error type, origin and age, in bounded memory.
 
+use jiff::Timestamp;
+
 use crate::cause::row::CauseRow;
 use crate::cause::sketch::{TopValues, ValueSketch};
 use crate::cause::{
@@ -11,6 +13,7 @@ use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Message};
+use crate::time::to_epoch_seconds;
 
 /// The maximum number of values in each part of the histogram.
 const MAX_SHOWN: usize = 20;
@@ -98,8 +101,8 @@ pub struct MessageStatistics {
     queues: PipelineQueues,
     frameworks: FrameworkTable,
     headers: Vec<String>,
-    /// The time from which ages count, in milliseconds since 1970.
-    now: u64,
+    /// The time from which ages count.
+    now: Timestamp,
     causes: CauseStatistics,
     counts_variants: bool,
     oldest: Option<u64>,
@@ -110,7 +113,7 @@ pub struct MessageStatistics {
 
 impl MessageStatistics {
     /// `headers` are those whose values may be shown.
-    pub fn for_queue(context: FailureContext<'_>, headers: &[String], now: u64) -> Self {
+    pub fn for_queue(context: FailureContext<'_>, headers: &[String], now: Timestamp) -> Self {
         let names =
             ["origin".to_owned()].into_iter().chain(headers.iter().map(|name| format!("header {name}")));
         let attributes = names.map(|name| (name, ValueSketch::default())).collect();
@@ -245,7 +248,7 @@ impl MessageStatistics {
 
     fn age(&self, failed: Option<u64>) -> &'static str {
         let Some(failed) = failed else { return "unknown" };
-        let age = (self.now / 1_000).saturating_sub(failed);
+        let age = to_epoch_seconds(self.now).saturating_sub(failed);
         AGES.iter().find(|(below, _)| age < *below).map_or("30d and more", |(_, name)| name)
     }
 }

@@ -1,5 +1,7 @@
 //! Prepares a dead letter for its consumer: it must reach its handler with fresh retries, and be kept if it fails again.
 
+use jiff::Timestamp;
+
 use crate::dead_letter::broker_rules::{keep_origin, prepare_replay};
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
@@ -9,6 +11,7 @@ use crate::framework::{self, FieldLocation, FrameworkFormat, FrameworkHazard, SN
 
 use crate::message::{HeaderValue, Message, Properties};
 use crate::payload::{Payload, remove_custom_wrappers};
+use crate::time::to_epoch_seconds;
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -110,8 +113,7 @@ pub(crate) fn check_amqp10(Message { origin, properties, .. }: &Message) -> Opti
 pub(crate) struct ConsumerPreparation<'a> {
     pub(crate) context: FailureContext<'a>,
     pub(crate) keep_expiration: bool,
-    /// Milliseconds since 1970.
-    pub(crate) now: u64,
+    pub(crate) now: Timestamp,
 }
 
 impl ConsumerPreparation<'_> {
@@ -137,7 +139,9 @@ impl ConsumerPreparation<'_> {
     }
 
     fn has_passed(&self, time: FieldLocation, message: &Message) -> bool {
-        time.read(message).and_then(|time| time.as_time()).is_some_and(|time| time <= self.now / 1_000)
+        time.read(message)
+            .and_then(|time| time.as_time())
+            .is_some_and(|time| time <= to_epoch_seconds(self.now))
     }
 
     /// MassTransit expects its envelope in a message without a content type, including inside a notification of SNS.

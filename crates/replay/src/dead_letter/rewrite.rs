@@ -5,6 +5,8 @@
 //! published, or [`Unmovable`] reports why not. Left out: limits that the broker does not announce, such as its
 //! `max_message_size`.
 
+use jiff::Timestamp;
+
 use crate::dead_letter::broker_rules;
 use crate::dead_letter::origin::{arrival, first_failure, header as origin};
 use crate::framework::{self, FieldLocation};
@@ -17,6 +19,7 @@ pub use crate::message::publishing::{PublishAddress, Purpose, Unmovable, Wire};
 pub use crate::message::replay_header as header;
 use crate::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
 use crate::settings::{FailureHandling, Rewriting};
+use crate::time::to_epoch_millis;
 
 /// The replay that has last moved a message, as `namespace/name`.
 pub fn last_replay(message: &Message) -> Option<&str> {
@@ -101,7 +104,7 @@ pub fn as_test(message: &Outgoing, frame_max: u32) -> Option<Outgoing> {
     (frame_max == 0 || size::header_frame(&test.properties) <= frame_max as usize).then_some(test)
 }
 
-/// The message as it will be published at `now`, in milliseconds since 1970.
+/// The message as it will be published at `now`.
 ///
 /// The origin headers are left out if they would make the headers exceed a frame.
 ///
@@ -113,7 +116,7 @@ pub fn rewrite(
     purpose: Purpose,
     rewriting: &Rewriting,
     wire: Wire,
-    now: u64,
+    now: Timestamp,
 ) -> Result<Outgoing, Unmovable> {
     let identity = DeadLetterIdentity::of(&message, replay_id(&rewriting.run, &message), HeaderTypes::Any);
     rewrite_edited(message, identity, to, purpose, rewriting, wire, now).map_err(|refusal| refusal.kind)
@@ -151,7 +154,7 @@ pub(crate) fn rewrite_edited(
     purpose: Purpose,
     rewriting: &Rewriting,
     wire: Wire,
-    now: u64,
+    now: Timestamp,
 ) -> Result<Outgoing, MoveRefusal> {
     check(&message, rewriting, wire)?;
     let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
@@ -276,7 +279,7 @@ fn replay_headers(
     purpose: Purpose,
     rewriting: &Rewriting,
     id: String,
-    now: u64,
+    now: Timestamp,
 ) -> HeaderTable {
     let replayed = purpose == Purpose::Replay;
     let count = replays(message).saturating_add(u64::from(replayed));
@@ -284,7 +287,7 @@ fn replay_headers(
         if replayed { (header::AT, header::REQUEST) } else { (header::SET_ASIDE_AT, header::SET_ASIDE_BY) };
     let mut headers = HeaderTable::from([
         (header::COUNT.to_owned(), HeaderValue::I64(i64::try_from(count).unwrap_or(i64::MAX))),
-        (at.to_owned(), HeaderValue::I64(i64::try_from(now).unwrap_or(i64::MAX))),
+        (at.to_owned(), HeaderValue::I64(to_epoch_millis(now).cast_signed())),
         (by.to_owned(), HeaderValue::from(rewriting.request.as_str())),
         (header::WORK_QUEUE.to_owned(), HeaderValue::from(rewriting.work_queue.as_str())),
     ]);

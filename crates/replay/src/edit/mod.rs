@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -121,7 +122,7 @@ impl MessageEdit {
     ) -> Result<EditPreview, EditFailure> {
         let mut before = message.clone();
         let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
-        ConsumerPreparation { context, keep_expiration, now: 0 }.prepare(&mut before);
+        ConsumerPreparation { context, keep_expiration, now: Timestamp::UNIX_EPOCH }.prepare(&mut before);
         let mut after = before.clone();
         self.apply(&mut after)?;
         let payload = Payload::open(&before, FrameworkTable::BUILT_IN);

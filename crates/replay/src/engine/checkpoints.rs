@@ -5,11 +5,14 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::event::{CommandNumber, EngineCommand};
 use super::outbox::Outbox;
 use super::progress::RunProgress;
 use super::retry::RetryBackoff;
-use crate::settings::{RunPace, millis};
+use crate::settings::RunPace;
+use crate::time::TimestampExt;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// Bounds how long a run that is slower than its pace takes to notice a failing store, or to apply a wider window.
@@ -30,7 +33,7 @@ struct SavedAllowance {
 pub(super) struct Checkpoints {
     saved: SavedAllowance,
     saving: Option<(CommandNumber, SavedAllowance)>,
-    last_request: Option<Duration>,
+    last_request: Option<Timestamp>,
     pub(super) backoff: RetryBackoff,
 }
 
@@ -64,18 +67,18 @@ impl Checkpoints {
         pace: &RunPace,
         unsettled: u64,
         outbox: &mut Outbox,
-        now: Duration,
+        now: Timestamp,
     ) -> bool {
         let messages = u64::from(pace.batch.max(pace.per_second.saturating_mul(2)));
         let is_needed = self.saved.used * 2 >= self.saved.messages
-            || self.last_request.is_some_and(|last| last + MAX_INTERVAL <= now);
+            || self.last_request.is_some_and(|last| last.plus(MAX_INTERVAL) <= now);
         if is_needed
             && self.saving.is_none()
-            && outbox.is_due(self.last_request.map_or(now, |last| last + MIN_INTERVAL), now)
+            && outbox.is_due(self.last_request.map_or(now, |last| last.plus(MIN_INTERVAL)), now)
             && let Some(mut checkpoint) = progress.checkpoint(messages, pace.window)
         {
             // A worker that crashes in its first batch must not restart the deadline.
-            checkpoint.started.get_or_insert(millis(now));
+            checkpoint.started.get_or_insert(now);
             let allowance = SavedAllowance { messages, used: unsettled, window: checkpoint.in_flight };
             self.saving =
                 Some((outbox.request(|number| EngineCommand::Checkpoint(number, checkpoint)), allowance));
@@ -95,7 +98,7 @@ impl Checkpoints {
         Some(outbox.request(|number| EngineCommand::Checkpoint(number, checkpoint)))
     }
 
-    pub(super) fn on_answer(&mut self, number: CommandNumber, result: Result<(), String>, now: Duration) {
+    pub(super) fn on_answer(&mut self, number: CommandNumber, result: Result<(), String>, now: Timestamp) {
         let Some((_, allowance)) = self.saving.take_if(|(saving, _)| *saving == number) else { return };
         match result {
             Ok(()) => {

@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::{CONFIRM_TIMEOUT, Engine, EnginePhase, Haste, PassNotice, TargetObservation, TargetQueueState};
 use crate::exits::{TargetExpiry, TargetPermit};
+use crate::time::TimestampExt;
 
 /// How long a run that must end still waits for consumers. A pod has 30 seconds to terminate.
 const MAX_WAIT_AT_END: Duration = Duration::from_secs(22);
@@ -15,8 +18,8 @@ impl Engine {
         &mut self,
         observation: &TargetObservation,
         target: Option<TargetQueueState>,
-        requested: Duration,
-        now: Duration,
+        requested: Timestamp,
+        now: Timestamp,
     ) -> u64 {
         let kept = self.flow.kept.count_confirmed_before(requested);
         // A target that is deleted or can't be read has not lost its TTL.
@@ -29,16 +32,16 @@ impl Engine {
     }
 
     /// Prolongs the settling of a pass while copies can expire.
-    pub(super) fn wait_for_copies(&mut self, now: Duration) {
+    pub(super) fn wait_for_copies(&mut self, now: Timestamp) {
         let EnginePhase::Settling(_, until) = &mut self.phase else { return };
         if self.flow.kept.is_empty() {
             return;
         }
-        *until = now + CONFIRM_TIMEOUT;
+        *until = now.plus(CONFIRM_TIMEOUT);
         let at_end =
-            (self.haste > Haste::None).then(|| *self.ending_since.get_or_insert(now) + MAX_WAIT_AT_END);
+            (self.haste > Haste::None).then(|| self.ending_since.get_or_insert(now).plus(MAX_WAIT_AT_END));
         let at_timeout =
-            self.progress.limits.consumer_timeout.map(|timeout| self.pass.began + timeout / 10 * 9);
+            self.progress.limits.consumer_timeout.map(|timeout| self.pass.began.plus(timeout / 10 * 9));
         if at_end.into_iter().chain(at_timeout).any(|limit| self.outbox.is_due(limit, now)) {
             self.flow.kept.stop_waiting();
             self.settle_kept_originals();

@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::event::{CommandNumber, EngineCommand, MessageLabel, Tag};
 use super::kept_originals::{KeptOriginal, KeptOriginals};
 use super::ledger::{AcknowledgedMessages, LedgerSlot, MessageState};
@@ -12,6 +14,7 @@ use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
 use super::progress::RunProgress;
 use super::retry::RetryBackoff;
+use crate::time::TimestampExt;
 
 /// The time limit for a confirm, and for a pass to settle.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -31,15 +34,15 @@ pub(super) struct Flow {
     /// Whether the broker blocks publishers.
     pub(super) is_blocked: bool,
     /// Confirm timeouts count from here at the earliest.
-    unblocked_at: Duration,
+    unblocked_at: Timestamp,
     /// Unconfirmed publishes, with their times.
-    in_flight: VecDeque<(Duration, Tag)>,
+    in_flight: VecDeque<(Timestamp, Tag)>,
     pub(super) kept: KeptOriginals,
     confirmed: Vec<Tag>,
-    last_record: Duration,
+    last_record: Timestamp,
     recording: Option<(CommandNumber, Vec<Tag>)>,
     /// Since when a recorded message waits for its acknowledgement.
-    recorded_since: Option<Duration>,
+    recorded_since: Option<Timestamp>,
     flushing: Option<(CommandNumber, AcknowledgedMessages)>,
     pub(super) publish_backoff: RetryBackoff,
     pub(super) record_backoff: RetryBackoff,
@@ -57,7 +60,7 @@ impl Flow {
     }
 
     /// Publishes the first waiting message. A message to discard needs no confirm.
-    pub(super) fn publish_next(&mut self, pass: &mut Pass, outbox: &mut Outbox, now: Duration) {
+    pub(super) fn publish_next(&mut self, pass: &mut Pass, outbox: &mut Outbox, now: Timestamp) {
         let Some(tag) = self.waiting.pop_front() else { return };
         let Some(slot) = pass.ledger.slot(tag) else { return };
         if slot.discard {
@@ -82,7 +85,7 @@ impl Flow {
         pass: &mut Pass,
         progress: &mut RunProgress,
         outbox: &mut Outbox,
-        now: Duration,
+        now: Timestamp,
     ) {
         let Some(slot) = end_flight(tag, MessageState::Confirmed, pass) else { return };
         self.publish_backoff.reset();
@@ -125,7 +128,7 @@ impl Flow {
         tag: Tag,
         pass: &mut Pass,
         options: &EngineOptions,
-        now: Duration,
+        now: Timestamp,
     ) -> Option<MessageLabel> {
         let slot = end_flight(tag, MessageState::Waiting, pass)?;
         self.unsettled -= 1;
@@ -137,17 +140,17 @@ impl Flow {
         Some(slot.label)
     }
 
-    pub(super) fn on_unblocked(&mut self, now: Duration) {
+    pub(super) fn on_unblocked(&mut self, now: Timestamp) {
         self.is_blocked = false;
         self.unblocked_at = now;
     }
 
     /// Holds the messages whose confirm is overdue, and returns their number. They may have reached the target.
-    pub(super) fn time_out(&mut self, pass: &mut Pass, outbox: &mut Outbox, now: Duration) -> u64 {
+    pub(super) fn time_out(&mut self, pass: &mut Pass, outbox: &mut Outbox, now: Timestamp) -> u64 {
         let before = pass.counts.timed_out;
         while let Some((sent, tag)) = self.in_flight.front().copied() {
             if pass.ledger.slot(tag).is_some_and(|slot| slot.state == MessageState::InFlight) {
-                if self.is_blocked || !outbox.is_due(sent.max(self.unblocked_at) + CONFIRM_TIMEOUT, now) {
+                if self.is_blocked || !outbox.is_due(sent.max(self.unblocked_at).plus(CONFIRM_TIMEOUT), now) {
                     break;
                 }
                 self.unsettled -= 1;
@@ -161,7 +164,7 @@ impl Flow {
 
     /// Requests the audit records of all confirmed messages, one batch at a time. Under load, half of the window is
     /// recorded and acknowledged while the other half is in flight.
-    pub(super) fn record(&mut self, window: u32, outbox: &mut Outbox, now: Duration) {
+    pub(super) fn record(&mut self, window: u32, outbox: &mut Outbox, now: Timestamp) {
         if self.confirmed.is_empty()
             || self.recording.is_some()
             || !outbox.is_due(self.record_backoff.at, now)
@@ -169,7 +172,7 @@ impl Flow {
             return;
         }
         let is_complete = self.in_flight.is_empty() || self.confirmed.len() as u64 >= u64::from(window / 2);
-        if is_complete || outbox.is_due(self.last_record + RECORD_DELAY, now) {
+        if is_complete || outbox.is_due(self.last_record.plus(RECORD_DELAY), now) {
             self.last_record = now;
             let tags = std::mem::take(&mut self.confirmed);
             let number = outbox.request(|number| EngineCommand::Record(number, tags.clone()));
@@ -181,7 +184,7 @@ impl Flow {
         self.recording.take_if(|(recording, _)| *recording == number).map(|(_, tags)| tags)
     }
 
-    pub(super) fn on_recorded(&mut self, number: CommandNumber, pass: &mut Pass, now: Duration) {
+    pub(super) fn on_recorded(&mut self, number: CommandNumber, pass: &mut Pass, now: Timestamp) {
         let Some(tags) = self.take_recording(number) else { return };
         self.recorded_since.get_or_insert(now);
         for tag in tags {
@@ -191,7 +194,7 @@ impl Flow {
         self.record_backoff.reset();
     }
 
-    pub(super) fn on_record_failed(&mut self, number: CommandNumber, why: &str, now: Duration) {
+    pub(super) fn on_record_failed(&mut self, number: CommandNumber, why: &str, now: Timestamp) {
         let Some(mut failed) = self.take_recording(number) else { return };
         failed.append(&mut self.confirmed);
         self.confirmed = failed;
@@ -200,13 +203,13 @@ impl Flow {
 
     /// Acknowledges recorded messages in batches, because each acknowledgement is a Raft command of a quorum queue.
     /// Waits while a consumer is being cancelled: an acknowledgement would let the broker deliver another message.
-    pub(super) fn acknowledge(&mut self, window: u32, pass: &mut Pass, outbox: &mut Outbox, now: Duration) {
+    pub(super) fn acknowledge(&mut self, window: u32, pass: &mut Pass, outbox: &mut Outbox, now: Timestamp) {
         let Some(since) = self.recorded_since else { return };
         if self.flushing.is_some() || pass.consumer.state == ConsumerState::Cancelling {
             return;
         }
         let batch = u64::from(window / 8).max(1);
-        if pass.ledger.recorded() < batch && !outbox.is_due(since + ACK_DELAY, now) {
+        if pass.ledger.recorded() < batch && !outbox.is_due(since.plus(ACK_DELAY), now) {
             return;
         }
         let acked = pass.ledger.acks(pass.ack_limit(), &mut outbox.commands);

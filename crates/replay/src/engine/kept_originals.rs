@@ -5,9 +5,12 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::event::Tag;
 use crate::exits::TargetExpiry;
 use crate::settings::thresholds::STATISTICS_INTERVAL;
+use crate::time::TimestampExt;
 
 /// How much later than usual a busy broker may count an acknowledgement.
 const ACK_GRACE_PERIOD: Duration = Duration::from_secs(10);
@@ -15,10 +18,10 @@ const ACK_GRACE_PERIOD: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CopyState {
     /// It may have been a ready message since this time.
-    Ready(Duration),
+    Ready(Timestamp),
     Taken,
     /// Consumers seemed to have finished it at this time. The broker's counters can still show a requeue.
-    Finished(Duration),
+    Finished(Timestamp),
     Safe,
     MayHaveExpired,
 }
@@ -37,15 +40,15 @@ pub(super) struct KeptOriginal {
     tag: Tag,
     /// The position of its copy among the run's confirmed messages, from 1.
     number: u64,
-    published: Duration,
-    confirmed: Duration,
+    published: Timestamp,
+    confirmed: Timestamp,
     state: CopyState,
     /// Whether consumers have held a message for long, or have requeued one, since it was confirmed.
     has_seen_trouble: bool,
 }
 
 impl KeptOriginal {
-    pub(super) fn new(tag: Tag, number: u64, published: Duration, confirmed: Duration) -> Self {
+    pub(super) fn new(tag: Tag, number: u64, published: Timestamp, confirmed: Timestamp) -> Self {
         Self {
             tag,
             number,
@@ -61,11 +64,12 @@ impl KeptOriginal {
         &self,
         seen: &TargetExpiry,
         acks: AckCount,
-        requested: Duration,
-        now: Duration,
+        requested: Timestamp,
+        now: Timestamp,
     ) -> CopyState {
-        let expiry = self.published + seen.ttl;
-        let is_older = |time: Duration, age: Option<Duration>| age.is_some_and(|age| time + age < requested);
+        let expiry = self.published.plus(seen.ttl);
+        let is_older =
+            |time: Timestamp, age: Option<Duration>| age.is_some_and(|age| time.plus(age) < requested);
         match self.state {
             _ if now < expiry && is_older(self.confirmed, seen.since_empty) => CopyState::Safe,
             CopyState::Ready(_) if now >= expiry => CopyState::MayHaveExpired,
@@ -77,7 +81,7 @@ impl KeptOriginal {
                     CopyState::MayHaveExpired
                 } else if time < expiry || acks != AckCount::TooLow {
                     CopyState::Safe
-                } else if is_older(time + ACK_GRACE_PERIOD, seen.counter_age) {
+                } else if is_older(time.plus(ACK_GRACE_PERIOD), seen.counter_age) {
                     CopyState::MayHaveExpired
                 } else {
                     self.state
@@ -94,7 +98,7 @@ pub(super) struct KeptOriginals {
     /// The number of the last copy.
     confirmed: u64,
     /// Since when consumers hold messages, and acknowledge none.
-    stalled_since: Option<Duration>,
+    stalled_since: Option<Timestamp>,
     /// The last report. `None` if the target drops no expired messages.
     pub(super) expiry: Option<TargetExpiry>,
 }
@@ -109,12 +113,12 @@ impl KeptOriginals {
     }
 
     /// When the target confirmed the oldest copy that consumers have not finished.
-    pub(super) fn oldest_unfinished(&self) -> Option<Duration> {
+    pub(super) fn oldest_unfinished(&self) -> Option<Timestamp> {
         let oldest = self.messages.iter().find(|message| !matches!(message.state, CopyState::Finished(_)));
         oldest.map(|message| message.confirmed)
     }
 
-    pub(super) fn count_confirmed_before(&self, time: Duration) -> u64 {
+    pub(super) fn count_confirmed_before(&self, time: Timestamp) -> u64 {
         self.messages.partition_point(|message| message.confirmed < time) as u64
     }
 
@@ -124,12 +128,12 @@ impl KeptOriginals {
     }
 
     /// `requested` is when the check began.
-    pub(super) fn observe(&mut self, expiry: Option<TargetExpiry>, requested: Duration, now: Duration) {
+    pub(super) fn observe(&mut self, expiry: Option<TargetExpiry>, requested: Timestamp, now: Timestamp) {
         let acks = expiry.as_ref().map_or(AckCount::Sufficient, |seen| self.compare_acks(seen, requested));
         let may_hang = expiry.as_ref().is_some_and(|seen| seen.counter_age.is_none());
         self.stalled_since = may_hang.then(|| self.stalled_since.unwrap_or(now));
         let has_trouble = expiry.as_ref().is_some_and(|seen| seen.has_requeues)
-            || self.stalled_since.is_some_and(|since| now >= since + STATISTICS_INTERVAL);
+            || self.stalled_since.is_some_and(|since| now >= since.plus(STATISTICS_INTERVAL));
         for message in &mut self.messages {
             message.has_seen_trouble |= has_trouble;
             message.state = match &expiry {
@@ -141,13 +145,13 @@ impl KeptOriginals {
     }
 
     /// A copy that is requeued after its TTL expires at once, and leaves no other sign.
-    fn compare_acks(&self, seen: &TargetExpiry, requested: Duration) -> AckCount {
+    fn compare_acks(&self, seen: &TargetExpiry, requested: Timestamp) -> AckCount {
         let Some((acknowledged, age)) = seen.acknowledged.zip(seen.counter_age) else {
             return AckCount::Sufficient;
         };
         let lacks_ack = |message: &KeptOriginal| {
             message.number > acknowledged
-                && matches!(message.state, CopyState::Finished(time) if time + age < requested)
+                && matches!(message.state, CopyState::Finished(time) if time.plus(age) < requested)
         };
         if self.messages.iter().any(lacks_ack) {
             AckCount::TooLow

@@ -34,8 +34,6 @@ pub mod rate;
 mod retry;
 mod settling;
 
-use std::time::Duration;
-
 pub use event::{
     CommandNumber, DeliveredMessage, EngineCommand, EngineEvent, MessageAction, MessageLabel, ReturnCount,
     Tag, TargetQueueState,
@@ -47,6 +45,8 @@ pub(crate) use notice::PassNotice;
 pub use options::{DrainedRead, EngineOptions, ReadExtent, TargetObservation};
 pub(crate) use queue_checks::MIN_CHECK_INTERVAL;
 pub(crate) use settling::Haste;
+
+use jiff::Timestamp;
 
 use self::checkpoints::Checkpoints;
 use self::flow::Flow;
@@ -60,7 +60,7 @@ use self::rate::{RateLimit, RateMeter};
 use self::retry::RetryBackoff;
 use crate::exits::RunDepth;
 use crate::results::replay_guard::DepthCheck;
-use crate::settings::{Limits, RunFence, RunPace, millis};
+use crate::settings::{Limits, RunFence, RunPace};
 
 /// A pass goes through these phases in this order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,7 +71,7 @@ enum EnginePhase {
     Opening(PassScope),
     Moving,
     /// Nothing more is published. Messages in flight must settle before this time.
-    Settling(PassEnd, Duration),
+    Settling(PassEnd, Timestamp),
     /// Held messages are requeued, until this flush is answered.
     Requeueing(PassEnd, CommandNumber),
 }
@@ -92,14 +92,14 @@ pub struct PassState {
     /// Whether no pass is open, and no message is held.
     pub is_idle: bool,
     pub is_moving: bool,
-    pub began: Duration,
+    pub began: Timestamp,
     /// The ready messages at its beginning.
     pub ready: u64,
     pub acknowledged: u64,
     /// Selected messages that are read, and not published yet.
     pub waiting: u64,
     /// When the target confirmed the oldest copy that is unfinished, and whose original is kept.
-    pub oldest_unfinished_copy: Option<Duration>,
+    pub oldest_unfinished_copy: Option<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -111,7 +111,7 @@ pub(crate) struct Engine {
     connection_problem: Option<String>,
     haste: Haste,
     /// Since when only kept originals delay the end of the run.
-    ending_since: Option<Duration>,
+    ending_since: Option<Timestamp>,
     progress: RunProgress,
     pass: Pass,
     flow: Flow,
@@ -124,13 +124,12 @@ pub(crate) struct Engine {
 }
 
 impl Engine {
-    /// Times count from 1970.
     pub(crate) fn new(
         options: EngineOptions,
         limits: Limits,
         pace: RunPace,
         checkpoint: Option<Checkpoint>,
-        now: Duration,
+        now: Timestamp,
     ) -> Self {
         Self {
             progress: RunProgress::new(limits, &options, checkpoint),
@@ -178,13 +177,13 @@ impl Engine {
         self.checkpoints.save_settled(&self.progress, &mut self.outbox)
     }
 
-    pub(crate) fn set_pace(&mut self, pace: RunPace, now: Duration) {
+    pub(crate) fn set_pace(&mut self, pace: RunPace, now: Timestamp) {
         if pace != *self.rate.pace() {
             self.rate.edit(pace, now);
         }
     }
 
-    pub(crate) fn handle(&mut self, event: EngineEvent, now: Duration) {
+    pub(crate) fn handle(&mut self, event: EngineEvent, now: Timestamp) {
         let is_moving = self.phase == EnginePhase::Moving;
         let Self { flow, pass, progress, outbox, options, .. } = self;
         match event {
@@ -237,12 +236,12 @@ impl Engine {
         }
     }
 
-    fn on_opened(&mut self, mut ready: u64, now: Duration) {
+    fn on_opened(&mut self, mut ready: u64, now: Timestamp) {
         self.has_lock = true;
         self.connection_problem = None;
         let EnginePhase::Opening(scope) = self.phase else { return };
         self.count_leftovers(Some(ready));
-        let first_count = self.progress.fence.is_none().then(|| RunFence { count: ready, time: millis(now) });
+        let first_count = self.progress.fence.is_none().then(|| RunFence::at(ready, now));
         if let Some(start) = first_count {
             let planned = self.options.depth_at_plan.unwrap_or(start);
             let count = match self.progress.extent {
@@ -293,12 +292,12 @@ impl Engine {
         }
     }
 
-    fn on_checkpoint(&mut self, number: CommandNumber, result: Result<(), String>, now: Duration) {
+    fn on_checkpoint(&mut self, number: CommandNumber, result: Result<(), String>, now: Timestamp) {
         self.checkpoints.on_answer(number, result, now);
         self.outbox.notify(PassNotice::Saved(number));
     }
 
-    fn depth_state(&self, now: Duration) -> DepthCheck {
+    fn depth_state(&self, now: Timestamp) -> DepthCheck {
         let held = self.pass.ledger.unacked();
         let expected = self.pass.ready.saturating_sub(self.pass.counts.acked);
         DepthCheck { ready: 0, held, expected, moved: self.progress.moved(), time: now }
@@ -313,7 +312,7 @@ impl Engine {
     }
 
     /// The commands since the last call, and the time of the next step.
-    pub(crate) fn take_commands(&mut self, now: Duration) -> (Vec<EngineCommand>, Option<Duration>) {
+    pub(crate) fn take_commands(&mut self, now: Timestamp) -> (Vec<EngineCommand>, Option<Timestamp>) {
         self.meter.mark(self.progress.moved(), now);
         (std::mem::take(&mut self.outbox.commands), self.outbox.wake.take())
     }
@@ -332,7 +331,7 @@ impl Engine {
 
     /// The numbers that a check of the target needs.
     pub(crate) fn run_depth(&self) -> RunDepth {
-        let DepthCheck { held, expected, moved, .. } = self.depth_state(Duration::ZERO);
+        let DepthCheck { held, expected, moved, .. } = self.depth_state(Timestamp::UNIX_EPOCH);
         let keeps_originals = self.flow.kept.expiry.is_some();
         RunDepth {
             moved: if keeps_originals {
@@ -350,7 +349,7 @@ impl Engine {
     }
 
     /// Why the broker, the audit trail or the store lets no message move.
-    pub(crate) fn obstacle(&self, now: Duration) -> Option<&str> {
+    pub(crate) fn obstacle(&self, now: Timestamp) -> Option<&str> {
         let blocked = "the broker is blocking publishers: it is short of memory or disk";
         let mut failing = self.backoffs().into_iter().filter(|backoff| backoff.at > now);
         self.flow.is_blocked.then_some(blocked).or_else(|| failing.find_map(|backoff| backoff.why.as_deref()))
@@ -382,7 +381,7 @@ impl Engine {
         self.flow.unsettled
     }
 
-    pub(crate) fn per_second(&self, now: Duration) -> f64 {
+    pub(crate) fn per_second(&self, now: Timestamp) -> f64 {
         self.meter.per_second(self.progress.moved(), now)
     }
 }

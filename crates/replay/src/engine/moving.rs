@@ -3,9 +3,11 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::{Engine, EngineCommand, EnginePhase, PassEnd, PassNotice, Tag};
 use crate::selection::message_groups::GroupKey;
-use crate::settings::millis;
+use crate::time::TimestampExt;
 
 /// What the policies of a run permit in one step.
 #[derive(Debug)]
@@ -23,7 +25,7 @@ pub(crate) struct PassPermit {
 
 impl Engine {
     /// Takes all steps of the open pass that are possible now.
-    pub(crate) fn advance(&mut self, permit: &mut PassPermit, now: Duration) {
+    pub(crate) fn advance(&mut self, permit: &mut PassPermit, now: Timestamp) {
         match self.phase {
             EnginePhase::Moving => self.move_messages(permit, now),
             EnginePhase::Settling(..) => self.settle(permit, now),
@@ -59,10 +61,10 @@ impl Engine {
         }
     }
 
-    fn move_messages(&mut self, permit: &mut PassPermit, now: Duration) {
+    fn move_messages(&mut self, permit: &mut PassPermit, now: Timestamp) {
         // The broker closes a channel at the consumer timeout. Half of the time is left for settling.
         let timeout = self.progress.limits.consumer_timeout;
-        if timeout.is_some_and(|timeout| self.outbox.is_due(self.pass.began + timeout / 2, now)) {
+        if timeout.is_some_and(|timeout| self.outbox.is_due(self.pass.began.plus(timeout / 2), now)) {
             return self.begin_settling(self.renewal(), permit, now);
         }
         self.check_queues(permit.check_interval, now);
@@ -76,7 +78,7 @@ impl Engine {
             *room -= 1;
             self.flow.publish_next(&mut self.pass, &mut self.outbox, now);
             self.checkpoints.on_publish();
-            self.progress.started.get_or_insert_with(|| millis(now));
+            self.progress.started.get_or_insert(now);
             self.outbox.notify(PassNotice::Published(label, self.pass.groups.remove(&tag)));
         }
         // No confirm follows a discard.
@@ -91,7 +93,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn advance_flow(&mut self, now: Duration) {
+    pub(super) fn advance_flow(&mut self, now: Timestamp) {
         let timed_out = self.flow.time_out(&mut self.pass, &mut self.outbox, now);
         if timed_out > 0 {
             self.progress.counts.duplicates_possible += timed_out;
@@ -103,7 +105,7 @@ impl Engine {
     }
 
     /// Whether the next message may be published now. If so, it is counted against the rate limit.
-    fn may_publish(&mut self, now: Duration) -> bool {
+    fn may_publish(&mut self, now: Timestamp) -> bool {
         let backoff = self.backoffs().into_iter().map(|backoff| backoff.at).max().unwrap_or_default();
         let is_possible = self.outbox.is_due(backoff, now)
             && !self.flow.is_blocked
@@ -134,7 +136,7 @@ impl Engine {
         has_turn
     }
 
-    fn has_checkpoint(&mut self, now: Duration) -> bool {
+    fn has_checkpoint(&mut self, now: Timestamp) -> bool {
         let unsettled = self.flow.unsettled;
         self.checkpoints.permit_publish(&self.progress, self.rate.pace(), unsettled, &mut self.outbox, now)
     }

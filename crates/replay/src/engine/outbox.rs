@@ -1,6 +1,6 @@
 //! The output of one step of the engine: commands, notices, and the time of the next step.
 
-use std::time::Duration;
+use jiff::Timestamp;
 
 use super::event::{CommandNumber, EngineCommand};
 use super::notice::PassNotice;
@@ -9,7 +9,7 @@ use super::notice::PassNotice;
 pub(super) struct Outbox {
     pub(super) commands: Vec<EngineCommand>,
     pub(super) notices: Vec<PassNotice>,
-    pub(super) wake: Option<Duration>,
+    pub(super) wake: Option<Timestamp>,
     last_number: u64,
 }
 
@@ -31,14 +31,14 @@ impl Outbox {
     }
 
     /// Whether a time has come. If not, the engine is woken at that time.
-    pub(super) fn is_due(&mut self, at: Duration, now: Duration) -> bool {
+    pub(super) fn is_due(&mut self, at: Timestamp, now: Timestamp) -> bool {
         if at > now {
             self.wake_at(at);
         }
         at <= now
     }
 
-    pub(super) fn wake_at(&mut self, at: Duration) {
+    pub(super) fn wake_at(&mut self, at: Timestamp) {
         self.wake = Some(self.wake.map_or(at, |wake| wake.min(at)));
     }
 }

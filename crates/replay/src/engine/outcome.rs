@@ -1,5 +1,7 @@
 //! The progress and the outcome of a run.
 
+use jiff::Timestamp;
+
 use crate::settings::RunFence;
 
 /// The message counts of a run; they only grow.
@@ -42,8 +44,8 @@ pub struct Checkpoint {
     pub fence: RunFence,
     /// The message counts so far.
     pub counts: Counts,
-    /// When the first message moved, in milliseconds since 1970; the deadline counts from it.
-    pub started: Option<u64>,
+    /// When the first message moved; the deadline counts from it.
+    pub started: Option<Timestamp>,
     /// The maximum number of messages that may have moved since the checkpoint without being counted; zero if the run
     /// settled.
     pub under_way: u64,

@@ -3,7 +3,8 @@
 mod leased;
 
 use std::collections::HashMap;
-use std::time::Duration;
+
+use jiff::Timestamp;
 
 use self::leased::LeasedPass;
 use super::event::{DeliveredMessage, EngineCommand, MessageAction, Tag};
@@ -58,8 +59,8 @@ pub(super) struct PassCounts {
 #[derive(Debug, Default)]
 pub(super) struct Pass {
     pub(super) number: u32,
-    pub(super) began: Duration,
-    pub(super) last_read: Duration,
+    pub(super) began: Timestamp,
+    pub(super) last_read: Timestamp,
     /// Ready messages at its beginning.
     pub(super) ready: u64,
     /// The ready messages, and those that have overtaken them. Its consumers get no credit for more.
@@ -92,7 +93,7 @@ impl Pass {
         ready: u64,
         unmoved: Option<u64>,
         progress: &mut RunProgress,
-        now: Duration,
+        now: Timestamp,
     ) -> Self {
         let moved = progress.moved();
         let remaining = progress.remaining();
@@ -370,6 +371,8 @@ impl Pass {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::settings::{Limits, ReadResources, RunFence};
 
@@ -382,8 +385,8 @@ mod tests {
         let mut progress = RunProgress::new(limits, &Default::default(), None);
         let mut outbox = Outbox::default();
         progress.extent = ReadExtent::WholeQueue;
-        progress.fence = Some(RunFence { count: 1, time: 0 });
-        let mut pass = Pass::default().next(3, None, &mut progress, Duration::ZERO);
+        progress.fence = Some(RunFence { count: 1, time: Timestamp::UNIX_EPOCH });
+        let mut pass = Pass::default().next(3, None, &mut progress, Timestamp::UNIX_EPOCH);
         pass.start(&progress, 10, &mut outbox);
         for (number, why) in
             (1..).zip([KeptReason::NotSelected, KeptReason::Returned, KeptReason::NotSelected])

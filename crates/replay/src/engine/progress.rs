@@ -1,5 +1,7 @@
 //! The counts of a run across all its passes and workers, and the limits on them.
 
+use jiff::Timestamp;
+
 use super::fence_estimate::FenceEstimate;
 use super::options::{EngineOptions, ReadExtent};
 use crate::engine::outcome::{Checkpoint, Counts};
@@ -16,8 +18,8 @@ pub(super) struct RunProgress {
     pub(super) fence: Option<RunFence>,
     pub(super) counts: Counts,
     pub(super) estimate: FenceEstimate,
-    /// When the first message moved, in milliseconds since 1970.
-    pub(super) started: Option<u64>,
+    /// When the first message moved.
+    pub(super) started: Option<Timestamp>,
     /// Whether this worker continues a run, and has not yet read a message from before the fence.
     pub(super) may_be_purged: bool,
     /// Messages that earlier passes have requeued. The broker delivers them first.

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::Engine;
 use super::event::{CommandNumber, EngineCommand};
 use super::outbox::Outbox;
 use crate::results::replay_guard::DepthCheck;
+use crate::time::TimestampExt;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum interval, however short the batches are.
@@ -17,7 +20,7 @@ const EMPTY_AFTER: Duration = Duration::from_secs(10);
 #[derive(Debug, Default)]
 pub(super) struct QueueChecks {
     pending: Option<PendingCheck>,
-    last_request: Option<Duration>,
+    last_request: Option<Timestamp>,
     /// Whether the next check is due after the minimum interval.
     is_urgent: bool,
     /// Whether a check of this pass was answered.
@@ -25,7 +28,7 @@ pub(super) struct QueueChecks {
     /// Whether a check was requested and answered after the last batch.
     covers_last_batch: bool,
     /// Since when no message is ready, and the deliveries up to then.
-    empty_since: Option<(Duration, u64)>,
+    empty_since: Option<(Timestamp, u64)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,14 +41,14 @@ struct PendingCheck {
 
 impl Engine {
     /// Requests a check if one is due. `interval` replaces the usual one.
-    pub(crate) fn check_queues(&mut self, interval: Option<Duration>, now: Duration) {
+    pub(crate) fn check_queues(&mut self, interval: Option<Duration>, now: Timestamp) {
         let interval = match interval {
             _ if self.checks.is_urgent => MIN_CHECK_INTERVAL,
             Some(interval) => interval,
             None if self.flow.kept.has_ready_copies() => MIN_CHECK_INTERVAL,
             None => INTERVAL,
         };
-        let next = self.checks.last_request.map_or(now, |last| last + interval);
+        let next = self.checks.last_request.map_or(now, |last| last.plus(interval));
         if self.checks.pending.is_none() && self.outbox.is_due(next, now) {
             let state = self.depth_state(now);
             self.checks.request(state, self.rate.between_batches(), &mut self.outbox);
@@ -66,7 +69,7 @@ impl Engine {
         &mut self,
         number: CommandNumber,
         ready: u64,
-        now: Duration,
+        now: Timestamp,
     ) -> Option<DepthCheck> {
         let checks = &mut self.checks;
         let pending = checks.pending.take_if(|pending| pending.number == number)?;
@@ -86,7 +89,7 @@ impl QueueChecks {
         if self.covers_last_batch || self.pending.is_some() {
             return self.covers_last_batch;
         }
-        if self.last_request.is_none_or(|last| last + MIN_CHECK_INTERVAL <= state.time) {
+        if self.last_request.is_none_or(|last| last.plus(MIN_CHECK_INTERVAL) <= state.time) {
             self.request(state, true, outbox);
             return self.has_answer && lasts <= MIN_CHECK_INTERVAL;
         }
@@ -113,10 +116,10 @@ impl QueueChecks {
     }
 
     /// Whether the queue has run empty before the fence, because messages expired or another client took them.
-    fn is_queue_drained(&mut self, ready: u64, received: u64, now: Duration) -> bool {
+    fn is_queue_drained(&mut self, ready: u64, received: u64, now: Timestamp) -> bool {
         let since =
             self.empty_since.filter(|(_, before)| *before == received).map_or(now, |(since, _)| since);
         self.empty_since = (ready == 0).then_some((since, received));
-        ready == 0 && since + EMPTY_AFTER <= now
+        ready == 0 && since.plus(EMPTY_AFTER) <= now
     }
 }

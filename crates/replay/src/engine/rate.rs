@@ -7,7 +7,10 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use crate::settings::RunPace;
+use crate::time::TimestampExt;
 
 /// The maximum capacity of the bucket, in seconds of the rate.
 const MOST: f64 = 0.1;
@@ -21,26 +24,26 @@ const TOKEN: f64 = 1.0 - 1e-6;
 pub struct RateLimit {
     pace: RunPace,
     tokens: f64,
-    filled: Duration,
-    started: Duration,
+    filled: Timestamp,
+    started: Timestamp,
     left: u32,
-    resume: Duration,
+    resume: Timestamp,
 }
 
 impl RateLimit {
     /// Starts at `now`, with the ramp's first step and a token for one message. The first batch is not open yet.
     #[must_use]
-    pub fn new(pace: RunPace, now: Duration) -> Self {
+    pub fn new(pace: RunPace, now: Timestamp) -> Self {
         Self { pace, tokens: 1.0, filled: now, started: now, left: 0, resume: now }
     }
 
     /// Restarts at the ramp's first step, after a time in which nothing moved.
-    pub fn restart(&mut self, now: Duration) {
+    pub fn restart(&mut self, now: Timestamp) {
         *self = Self { resume: self.resume.max(now), ..Self::new(self.pace.clone(), now) };
     }
 
     /// Changes the pace. The current batch ends, and the ramp's clock keeps running.
-    pub fn edit(&mut self, pace: RunPace, now: Duration) {
+    pub fn edit(&mut self, pace: RunPace, now: Timestamp) {
         self.fill(now);
         self.pace = pace;
         self.tokens = self.tokens.min(self.most(now));
@@ -58,12 +61,8 @@ impl RateLimit {
 
     /// Messages per second that the ramp allows at `now`.
     #[must_use]
-    pub fn per_second(&self, now: Duration) -> f64 {
-        let full = f64::from(self.pace.per_second);
-        let Some(ramp) = &self.pace.ramp else { return full };
-        let steps = now.saturating_sub(self.started).as_nanos() / ramp.every.as_nanos().max(1);
-        let steps = i32::try_from(steps).unwrap_or(i32::MAX);
-        (f64::from(ramp.from) * f64::from(ramp.factor).powi(steps)).min(full)
+    pub fn per_second(&self, now: Timestamp) -> f64 {
+        self.pace.per_second_after(now.elapsed_since(self.started))
     }
 
     /// Whether the next message is the first of a batch that is not open yet.
@@ -74,12 +73,12 @@ impl RateLimit {
 
     /// How long a batch takes at the current rate.
     #[must_use]
-    pub fn batch_lasts(&self, now: Duration) -> Duration {
+    pub fn batch_lasts(&self, now: Timestamp) -> Duration {
         Duration::from_secs_f64(f64::from(self.pace.batch) / self.per_second(now))
     }
 
     /// Opens the next batch, once the pause is over; returns whether one is open.
-    pub fn open_batch(&mut self, now: Duration) -> bool {
+    pub fn open_batch(&mut self, now: Timestamp) -> bool {
         if self.left == 0 && now >= self.resume {
             self.left = self.pace.batch.max(1);
         }
@@ -87,7 +86,7 @@ impl RateLimit {
     }
 
     /// Takes the token for one message. Returns false if there is none, or no batch is open.
-    pub fn take(&mut self, now: Duration) -> bool {
+    pub fn take(&mut self, now: Timestamp) -> bool {
         self.fill(now);
         if self.left == 0 || self.tokens < TOKEN {
             return false;
@@ -95,7 +94,7 @@ impl RateLimit {
         self.tokens -= 1.0;
         self.left -= 1;
         if self.left == 0 && !self.pace.pause.is_zero() {
-            self.resume = now + self.pace.pause;
+            self.resume = now.plus(self.pace.pause);
             // A pause earns no tokens.
             self.tokens = 0.0;
             self.filled = self.resume;
@@ -105,7 +104,7 @@ impl RateLimit {
 
     /// When the next message is due at the earliest.
     #[must_use]
-    pub fn due(&self, now: Duration) -> Duration {
+    pub fn due(&self, now: Timestamp) -> Timestamp {
         if self.left == 0 && now < self.resume {
             return self.resume;
         }
@@ -114,19 +113,19 @@ impl RateLimit {
             return now;
         }
         // A nanosecond more, so that rounding down never wakes too early.
-        self.filled + Duration::from_secs_f64(missing / self.per_second(now)) + Duration::from_nanos(1)
+        self.filled.plus(Duration::from_secs_f64(missing / self.per_second(now)) + Duration::from_nanos(1))
     }
 
-    fn most(&self, now: Duration) -> f64 {
+    fn most(&self, now: Timestamp) -> f64 {
         let rate = self.per_second(now);
         // With room for just one token, a slow run would never make up for a late timer.
         let at_least = 1.0 + (rate * MOST).min(0.9);
         f64::from(self.pace.batch).min(rate * MOST).max(rate * LEAST).max(at_least)
     }
 
-    fn fill(&mut self, now: Duration) {
+    fn fill(&mut self, now: Timestamp) {
         if now > self.filled {
-            let passed = (now - self.filled).as_secs_f64();
+            let passed = now.elapsed_since(self.filled).as_secs_f64();
             self.tokens = (self.tokens + passed * self.per_second(now)).min(self.most(now));
             self.filled = now;
         }
@@ -137,14 +136,14 @@ impl RateLimit {
 #[derive(Clone, Debug, Default)]
 pub struct RateMeter {
     // At most one sample per second: the time, and the number of messages moved by then.
-    marks: std::collections::VecDeque<(Duration, u64)>,
+    marks: std::collections::VecDeque<(Timestamp, u64)>,
 }
 
 impl RateMeter {
     /// Records the number of messages moved so far.
-    pub fn mark(&mut self, moved: u64, now: Duration) {
+    pub fn mark(&mut self, moved: u64, now: Timestamp) {
         let last = self.marks.back().map(|(time, _)| *time);
-        if last.is_none_or(|last| now.saturating_sub(last) >= Duration::from_secs(1)) {
+        if last.is_none_or(|last| now.elapsed_since(last) >= Duration::from_secs(1)) {
             self.marks.push_back((now, moved));
         }
         while self.marks.len() > 11 {
@@ -154,10 +153,10 @@ impl RateMeter {
 
     /// The current rate, in messages per second.
     #[must_use]
-    pub fn per_second(&self, moved: u64, now: Duration) -> f64 {
-        let old = now.saturating_sub(Duration::from_secs(10));
+    pub fn per_second(&self, moved: u64, now: Timestamp) -> f64 {
+        let old = now.minus(Duration::from_secs(10));
         let Some((time, before)) = self.marks.iter().find(|(time, _)| *time >= old) else { return 0.0 };
-        let passed = now.saturating_sub(*time).as_secs_f64();
+        let passed = now.elapsed_since(*time).as_secs_f64();
         // The cast loses precision only for counts that no queue reaches.
         #[allow(clippy::cast_precision_loss)]
         let moved = moved.saturating_sub(*before) as f64;

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
+use crate::time::TimestampExt;
+
 const FIRST_DELAY: Duration = Duration::from_secs(1);
 const MAX_DELAY: Duration = Duration::from_secs(30);
 
@@ -10,14 +14,14 @@ pub(super) struct RetryBackoff {
     /// Why the last attempt failed.
     pub(super) why: Option<String>,
     /// The earliest time of the next attempt.
-    pub(super) at: Duration,
+    pub(super) at: Timestamp,
     delay: Duration,
 }
 
 impl RetryBackoff {
-    pub(super) fn fail(&mut self, why: String, now: Duration) {
+    pub(super) fn fail(&mut self, why: String, now: Timestamp) {
         self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);
-        self.at = now + self.delay;
+        self.at = now.plus(self.delay);
         self.why = Some(why);
     }
 

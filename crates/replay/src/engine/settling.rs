@@ -1,10 +1,11 @@
 //! The end of a pass: its messages in flight settle, and the held ones are requeued.
 
-use std::time::Duration;
+use jiff::Timestamp;
 
 use super::pass::ConsumerState;
 use super::queue_checks::QueueChecks;
 use super::{CONFIRM_TIMEOUT, Engine, EngineCommand, EnginePhase, PassEnd, PassNotice, PassPermit};
+use crate::time::TimestampExt;
 
 /// How long a pass may take to end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,7 +20,7 @@ pub(crate) enum Haste {
 
 impl Engine {
     /// Publishes no further message in this pass, and ends it.
-    pub(crate) fn end_early(&mut self, haste: Haste, permit: &PassPermit, now: Duration) {
+    pub(crate) fn end_early(&mut self, haste: Haste, permit: &PassPermit, now: Timestamp) {
         self.haste = self.haste.max(haste);
         match self.phase {
             EnginePhase::Opening(_) => self.phase = EnginePhase::Idle,
@@ -32,14 +33,14 @@ impl Engine {
         }
     }
 
-    pub(super) fn begin_settling(&mut self, end: PassEnd, permit: &PassPermit, now: Duration) {
-        self.phase = EnginePhase::Settling(end, now + CONFIRM_TIMEOUT);
+    pub(super) fn begin_settling(&mut self, end: PassEnd, permit: &PassPermit, now: Timestamp) {
+        self.phase = EnginePhase::Settling(end, now.plus(CONFIRM_TIMEOUT));
         self.settle(permit, now);
     }
 
     /// Waits for the messages in flight, then requeues the held ones. At the time limit it closes the connections
     /// instead, which can duplicate the messages in flight.
-    pub(super) fn settle(&mut self, permit: &PassPermit, now: Duration) {
+    pub(super) fn settle(&mut self, permit: &PassPermit, now: Timestamp) {
         self.flow.hold_waiting(&mut self.pass, &mut self.outbox);
         self.wait_for_copies(now);
         self.advance_flow(now);
@@ -60,7 +61,7 @@ impl Engine {
             }
             self.outbox.commands.extend(requeues);
             self.phase = EnginePhase::Requeueing(end, self.outbox.request(EngineCommand::Flush));
-        } else if self.outbox.is_due(until.max(self.pass.last_read + CONFIRM_TIMEOUT), now) {
+        } else if self.outbox.is_due(until.max(self.pass.last_read.plus(CONFIRM_TIMEOUT)), now) {
             self.outbox.push(EngineCommand::Close);
             self.on_connection_lost(now);
         }
@@ -79,18 +80,18 @@ impl Engine {
     }
 
     /// Restarts the time limits for confirms.
-    pub(super) fn extend_timeouts(&mut self, now: Duration) {
+    pub(super) fn extend_timeouts(&mut self, now: Timestamp) {
         if self.haste == Haste::UserWaits {
             return;
         }
         if let EnginePhase::Settling(_, until) = &mut self.phase {
-            *until = now + CONFIRM_TIMEOUT;
+            *until = now.plus(CONFIRM_TIMEOUT);
         }
         self.flow.on_unblocked(now);
     }
 
     /// The broker has requeued all unacknowledged messages. Unsettled ones may be in the target as well.
-    pub(super) fn on_connection_lost(&mut self, now: Duration) {
+    pub(super) fn on_connection_lost(&mut self, now: Timestamp) {
         self.has_lock = false;
         self.checks = QueueChecks::default();
         self.outbox.notify(PassNotice::ConnectionLost);

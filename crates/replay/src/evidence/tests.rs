@@ -7,7 +7,7 @@ const SAMPLE: u64 = 50;
 
 struct Observer {
     evidence: Evidence,
-    now: Duration,
+    now: Timestamp,
 }
 
 fn to_sample(target: QueuePosition) -> ProgressSample {
@@ -37,7 +37,7 @@ fn unreadable() -> ConsumerSample {
 impl Observer {
     fn new(before: QueuePosition) -> Self {
         let progress = ConsumerProgress::new(to_sample(before), FailureTime::default());
-        Self { evidence: Evidence::new(progress), now: Duration::from_hours(1) }
+        Self { evidence: Evidence::new(progress), now: Timestamp::constant(3_600, 0) }
     }
 
     fn after_moves(count: u64) -> Self {

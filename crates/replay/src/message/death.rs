@@ -4,7 +4,10 @@
 //! `x-first-death-*` itself, but in a queue that applications publish to, any header may be forged, so these values
 //! alone must never decide where a message goes.
 
+use jiff::Timestamp;
+
 use crate::message::{HeaderTable, HeaderValue, Message};
+use crate::time::to_epoch_seconds;
 
 /// The broker's list of deaths, the newest first.
 const DEATHS: &str = "x-death";
@@ -113,8 +116,8 @@ pub(crate) fn first_time(message: &Message) -> Option<u64> {
 
 /// Whether a message was certainly dead-lettered after a time in milliseconds. The broker rounds down to seconds.
 #[must_use]
-pub fn is_after(message: &Message, millis: u64) -> bool {
-    last_time(message).is_some_and(|seconds| seconds.saturating_mul(1_000) > millis)
+pub fn is_after(message: &Message, time: Timestamp) -> bool {
+    last_time(message).is_some_and(|seconds| seconds > to_epoch_seconds(time))
 }
 
 /// How often a message was delivered, as quorum queues count; the number rises with each

@@ -1,3 +1,4 @@
+use jiff::Timestamp;
 use proptest::prelude::*;
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -250,7 +251,8 @@ fn selection_warns_of_a_path_that_misses_the_payload(#[case] expression: &str, #
     let criteria = Criteria { expression: Some(expression.to_owned()), ..Criteria::default() };
     let mut selection = CompiledSelection::new(criteria, true).unwrap();
     for message in [r#"{"Type":"Order"}"#, r#"{"currency":"EUR"}"#].map(|order| nest(order, &[SNS])) {
-        selection.select_next(&ParsedMessage::new(&message), RunFence { count: 2, time: 0 });
+        selection
+            .select_next(&ParsedMessage::new(&message), RunFence { count: 2, time: Timestamp::UNIX_EPOCH });
     }
     assert_eq!(selection.warnings(BrokerWords::COMMON).first().map(|warning| warning.code.as_str()), check);
 }
@@ -258,7 +260,7 @@ fn selection_warns_of_a_path_that_misses_the_payload(#[case] expression: &str, #
 /// `None` if the message stays.
 fn prepared(mut message: Message, frameworks: &FrameworkTable) -> Option<Vec<u8>> {
     let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
-    ConsumerPreparation { context, keep_expiration: false, now: 0 }
+    ConsumerPreparation { context, keep_expiration: false, now: Timestamp::UNIX_EPOCH }
         .prepare(&mut message)
         .is_none()
         .then_some(message.body)

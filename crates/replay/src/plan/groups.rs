@@ -64,7 +64,7 @@ impl GroupMember {
         Some(Self {
             key: GroupKey::of_name(group),
             group: group.to_owned(),
-            is_after_cut_off: !has_arrived_by(message, fence.timestamp()),
+            is_after_cut_off: !has_arrived_by(message, fence.time),
             is_too_recent: selection.is_too_recent(message, fence),
         })
     }

@@ -18,7 +18,7 @@ use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifie
 use crate::selection::{CompiledSelection, Criteria};
 use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
 
-const FENCE: RunFence = RunFence { count: 0, time: 9_000_000 };
+const FENCE: RunFence = RunFence { count: 0, time: Timestamp::constant(9_000, 0) };
 
 fn at(second: i64) -> Timestamp {
     Timestamp::from_second(second).unwrap()

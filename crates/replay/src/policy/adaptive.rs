@@ -3,6 +3,8 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::room::MAX_HOLD;
 use super::{
     AdaptiveMode, Allowance, HeldBackRecords, Notice, Permit, Policy, PolicyFindings, QueueRead, Situation,
@@ -15,6 +17,7 @@ use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, ReplayRound, TargetS
 use crate::results::progress::FinishedMessages;
 use crate::settings::RunPace;
 use crate::settings::thresholds::{MAX_FAILED_TESTS, MAX_WAIT, STATISTICS_DELAY, TEST_MESSAGES};
+use crate::time::TimestampExt;
 
 /// Another client can hold messages for a moment. After this many consecutive incomplete reads, the replay stops.
 const MAX_INCOMPLETE_READS: u32 = 5;
@@ -26,7 +29,7 @@ enum RoundStage {
     Moving(OpenRound),
     /// The next survey begins at `until`, or when consumers have finished the `awaited` messages.
     Resting {
-        until: Duration,
+        until: Timestamp,
         awaited: Option<u64>,
     },
     Ended(ReplayOutcome),
@@ -41,18 +44,18 @@ struct OpenRound {
     /// The outcome of the run after the last round.
     outcome: Option<ReplayOutcome>,
     replayed_before: u64,
-    first_move: Option<Duration>,
+    first_move: Option<Timestamp>,
     /// Since when the target has more ready messages than the round permits.
-    backlog_since: Option<Duration>,
+    backlog_since: Option<Timestamp>,
 }
 
 #[derive(Debug)]
 pub(super) struct AdaptiveRounds {
     pace: AdaptivePace,
     stage: RoundStage,
-    began: Duration,
+    began: Timestamp,
     /// When the last round ended.
-    last_round: Duration,
+    last_round: Timestamp,
     /// The messages that earlier workers have moved.
     earlier: u64,
     /// From before the current survey.
@@ -93,7 +96,7 @@ impl AdaptiveRounds {
             SurveyItem::Began => {
                 self.poison.clear();
                 self.finished = situation.evidence.finished().beyond(self.earlier);
-                self.pace.begin_read(situation.now - self.began);
+                self.pace.begin_read(situation.now.elapsed_since(self.began));
             }
             SurveyItem::Waiting(message) => self.pace.add_waiting(message),
             SurveyItem::Poison(id) => self.poison.push(id),
@@ -119,7 +122,7 @@ impl AdaptiveRounds {
         if let Some(why) = survey.returned.gap() {
             self.incomplete_reads += 1;
             if self.incomplete_reads < MAX_INCOMPLETE_READS {
-                return RoundStage::Resting { until: now + INCOMPLETE_READ_DELAY, awaited: None };
+                return RoundStage::Resting { until: now.plus(INCOMPLETE_READ_DELAY), awaited: None };
             }
             let messages = facts.words().messages;
             let why = format!("the adaptive pace can't see the {messages} that fail again, because {why}");
@@ -133,14 +136,14 @@ impl AdaptiveRounds {
             is_at_limit: replayed >= evidence.limit_behind_backlog(0, controls.guard.sample.into()),
             ..survey.target
         };
-        let step = self.pace.next_step(target, &controls.pace, now - self.began);
+        let step = self.pace.next_step(target, &controls.pace, now.elapsed_since(self.began));
         self.findings.unfinished = self.pace.unfinished();
         self.findings.harmful_rate = self.pace.harmful_rate();
         match step {
             AdaptiveStep::Wait(time) => {
                 let awaited =
                     (self.finished.presumed < self.pace.moved).then_some(self.earlier + self.pace.moved);
-                RoundStage::Resting { until: now + time, awaited }
+                RoundStage::Resting { until: now.plus(time), awaited }
             }
             AdaptiveStep::Move(round) => RoundStage::Moving(OpenRound {
                 wanted: count_ids(&round.messages),
@@ -150,10 +153,10 @@ impl AdaptiveRounds {
             }),
             AdaptiveStep::End { unfinished: 0, .. }
                 if held.awaiting_result > 0
-                    && now < self.last_round + MAX_WAIT + facts.failure_time.duration() =>
+                    && now < self.last_round.plus(MAX_WAIT).plus(facts.failure_time.duration()) =>
             {
                 let awaited = (self.earlier + self.finished.presumed < replayed).then_some(replayed);
-                RoundStage::Resting { until: now + STATISTICS_DELAY, awaited }
+                RoundStage::Resting { until: now.plus(STATISTICS_DELAY), awaited }
             }
             AdaptiveStep::End { left, .. } => {
                 self.end_rounds(left, held, survey.returned.at_least(), situation)
@@ -201,8 +204,12 @@ impl AdaptiveRounds {
             Some(outcome) => RoundStage::Ended(outcome),
             None => {
                 let moved = situation.replayed - round.replayed_before;
-                let rest = self.pace.on_moved(moved, &situation.controls.pace, situation.now - self.began);
-                RoundStage::Resting { until: situation.now + rest, awaited: None }
+                let rest = self.pace.on_moved(
+                    moved,
+                    &situation.controls.pace,
+                    situation.now.elapsed_since(self.began),
+                );
+                RoundStage::Resting { until: situation.now.plus(rest), awaited: None }
             }
         };
     }
@@ -249,7 +256,7 @@ impl OpenRound {
     fn is_over(&self, situation: &Situation<'_>) -> bool {
         let Some(limits) = &self.limits else { return false };
         let has_moved = situation.replayed + situation.unsettled > self.replayed_before;
-        self.first_move.is_some_and(|time| situation.now >= time + limits.time_limit)
+        self.first_move.is_some_and(|time| situation.now >= time.plus(limits.time_limit))
             || (has_moved && situation.room_up_to(permitted(situation)) == 0)
     }
 
@@ -272,7 +279,7 @@ impl OpenRound {
         }
         if let Some(since) = self.backlog_since {
             let why = format!("waiting until the target has at most {} {messages}", limits.max_target_depth);
-            return Permit::Wait(Wait { releases_at: since + MAX_HOLD, ..Wait::for_consumers(why) });
+            return Permit::Wait(Wait { releases_at: since.plus(MAX_HOLD), ..Wait::for_consumers(why) });
         }
         let room = situation.room_up_to(permitted(situation).max(self.replayed_before + 1));
         Permit::Move(Allowance {

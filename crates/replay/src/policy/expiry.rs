@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{Allowance, Notice, Permit, Policy, Situation};
 use crate::engine::outcome::ReplayOutcome;
+use crate::time::TimestampExt;
 
 /// Counts don't show which of several copies a consumer still holds. After this time the run therefore lets consumers
 /// finish all of them, which bounds the originals that can stay although their copies were handled.
@@ -21,7 +22,9 @@ impl Policy for TargetExpiry {
             return Permit::End(ReplayOutcome::Stopped(why.clone()));
         }
         match situation.pass.oldest_unfinished_copy {
-            Some(confirmed) if situation.now >= confirmed + MAX_BATCH_TIME => Permit::Move(Allowance::of(0)),
+            Some(confirmed) if situation.now >= confirmed.plus(MAX_BATCH_TIME) => {
+                Permit::Move(Allowance::of(0))
+            }
             _ => Permit::UNLIMITED,
         }
     }

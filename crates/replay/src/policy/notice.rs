@@ -1,6 +1,6 @@
 //! What has happened to a part, as its policies learn it.
 
-use std::time::Duration;
+use jiff::Timestamp;
 
 use super::survey::{HeldBackRecords, SurveyItem, SurveyResult};
 use crate::engine::{PassEnd, ReturnCount, TargetObservation, TargetQueueState};
@@ -46,7 +46,7 @@ pub(crate) enum Notice<'a> {
     ReturnsSeen(&'a [u64]),
     Counted {
         count: ReturnCount,
-        began: Duration,
+        began: Timestamp,
     },
     Surveyed(&'a [SurveyItem]),
     SurveyEnded(&'a SurveyResult, HeldBackRecords),

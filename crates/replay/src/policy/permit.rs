@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use crate::engine::outcome::ReplayOutcome;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -28,7 +30,6 @@ pub(crate) struct Allowance {
     pub(crate) check_interval: Option<Duration>,
 }
 
-/// Times count from 1970.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Wait {
     /// What the run waits for, as a clause.
@@ -37,11 +38,11 @@ pub(crate) struct Wait {
     pub(crate) is_pause: bool,
     pub(crate) is_test: bool,
     /// When it ends at the latest. Without that, the deadline ends it.
-    pub(crate) until: Option<Duration>,
+    pub(crate) until: Option<Timestamp>,
     /// When the policy decides again, if that is before `until`.
-    pub(crate) review: Option<Duration>,
+    pub(crate) review: Option<Timestamp>,
     /// From this time on, the run holds no messages and no lock.
-    pub(crate) releases_at: Duration,
+    pub(crate) releases_at: Timestamp,
     /// Set if only a check of the queues can end it.
     pub(crate) check_interval: Option<Duration>,
 }
@@ -49,7 +50,7 @@ pub(crate) struct Wait {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum QueueRead {
     /// Count the messages that have moved from this time on, and have failed again.
-    Returns { since: Duration, is_test: bool },
+    Returns { since: Timestamp, is_test: bool },
     /// List the messages that may move, and those that have failed again.
     Survey,
 }
@@ -89,14 +90,14 @@ impl Wait {
     pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
     /// A pause in which the run releases its queue and observes nothing.
-    pub(crate) fn pause(why: impl Into<String>, until: Option<Duration>) -> Self {
+    pub(crate) fn pause(why: impl Into<String>, until: Option<Timestamp>) -> Self {
         Self {
             why: why.into(),
             is_pause: true,
             is_test: false,
             until,
             review: None,
-            releases_at: Duration::ZERO,
+            releases_at: Timestamp::UNIX_EPOCH,
             check_interval: None,
         }
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use redrive_topology::statistics::MAX_STATISTICS_DELAY;
 
 use super::{Allowance, Notice, PartFacts, Permit, Policy, Situation, TargetReport, Wait};
@@ -9,6 +10,7 @@ use crate::engine::outcome::ReplayOutcome;
 use crate::engine::{MIN_CHECK_INTERVAL, TargetQueueState};
 use crate::exits::TargetPermit;
 use crate::settings::RunGuard;
+use crate::time::TimestampExt;
 
 /// How long the run waits for consumers to make room before it reports that, and checks less often.
 const SHORT_WAIT: Duration = Duration::from_secs(2);
@@ -24,7 +26,7 @@ const MAX_UNCONSUMED: u64 = 500;
 #[derive(Debug)]
 struct TargetHold {
     why: String,
-    since: Duration,
+    since: Timestamp,
     /// False if consumers only have to make room.
     is_problem: bool,
 }
@@ -35,7 +37,7 @@ pub(super) struct TargetRoom {
     permitted: u64,
     hold: Option<TargetHold>,
     /// Since when the target has no room.
-    waiting_since: Option<Duration>,
+    waiting_since: Option<Timestamp>,
     /// While the target has no consumer: the number of moved messages with which it has its test messages.
     waking_limit: Option<u64>,
     has_short_ttl: bool,
@@ -51,7 +53,7 @@ impl Policy for TargetRoom {
         if let Some(TargetHold { why, since, is_problem }) = &self.hold {
             return Permit::Wait(Wait {
                 is_pause: *is_problem,
-                releases_at: if situation.pass.is_idle { situation.now } else { *since + MAX_HOLD },
+                releases_at: if situation.pass.is_idle { situation.now } else { since.plus(MAX_HOLD) },
                 check_interval: quick_checks.or(Some(Wait::CHECK_INTERVAL)),
                 ..Wait::pause(why, None)
             });
@@ -106,7 +108,7 @@ impl TargetRoom {
             }
             TargetPermit::Wait(why) | TargetPermit::Blocked(why) | TargetPermit::Unmeasured(why) => {
                 self.waiting_since = Some(waiting_since);
-                problem.or((now >= waiting_since + SHORT_WAIT || self.hold.is_some()).then_some(why))
+                problem.or((now >= waiting_since.plus(SHORT_WAIT) || self.hold.is_some()).then_some(why))
             }
             TargetPermit::Unsafe(why) => Some(why),
             TargetPermit::End(why) => Some(self.stop_reason.insert(why).clone()),

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use crate::engine::PassState;
 use crate::evidence::Evidence;
 use crate::keys::KeySequence;
@@ -74,7 +76,7 @@ pub struct LeasedRun {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PolicyFindings {
     /// When the next test begins, if failures have paused the run.
-    pub next_test: Option<Duration>,
+    pub next_test: Option<Timestamp>,
     /// The moved messages that were found among the dead letters.
     pub returned: u64,
     /// The moved messages whose result is not known.
@@ -87,9 +89,9 @@ pub struct PolicyFindings {
     pub moved_for_deadline: u64,
 }
 
-/// One part of a run at one time. Times count from 1970.
+/// One part of a run at one time.
 pub(crate) struct Situation<'a> {
-    pub(crate) now: Duration,
+    pub(crate) now: Timestamp,
     /// What the user has requested.
     pub(crate) controls: &'a ReplayControls,
     pub(crate) facts: &'a PartFacts,
@@ -103,7 +105,7 @@ pub(crate) struct Situation<'a> {
     pub(crate) quarantined: u64,
     /// The published messages that have not left it yet.
     pub(crate) unsettled: u64,
-    pub(crate) deadline: Duration,
+    pub(crate) deadline: Timestamp,
     /// The time from the first move to the deadline.
     pub(crate) time_limit: Duration,
     /// Whether the new dead letters can be those of other parts.

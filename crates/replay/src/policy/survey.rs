@@ -1,5 +1,7 @@
 //! The read of the queue that precedes each adaptive round.
 
+use jiff::Timestamp;
+
 use crate::count::Count;
 use crate::keys::KeyId;
 use crate::recovery::adaptive::{PacedMessage, TargetSample};
@@ -17,8 +19,8 @@ pub enum SurveyItem {
     Returned { message: PacedMessage, has_headers: bool },
     /// The key of such a message.
     FailedKey(KeyId),
-    /// When a message with this cause was last replayed, in milliseconds since 1970.
-    LastReplay { cause: u64, time: u64 },
+    /// When a message with this cause was last replayed.
+    LastReplay { cause: u64, time: Timestamp },
     /// A dead letter of the target that neither may move nor has returned.
     Other,
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
+
 use crate::cause::Cause;
 use crate::keys::{KeyHistory, KeyState};
 use crate::message::Message;
@@ -20,7 +22,7 @@ pub struct RecoveryCount {
     /// Messages that recovery does not replay any more.
     pub given_up: u64,
     /// When the next message becomes due.
-    pub next_due: Option<u64>,
+    pub next_due: Option<Timestamp>,
 }
 
 /// Everything that recovery learns from one read of a DLQ.
@@ -44,7 +46,7 @@ impl DeadLetterCensus {
         is_withheld: bool,
         history: Option<&KeyHistory>,
         classifier: &mut ReplayClassifier,
-        now: u64,
+        now: Timestamp,
     ) {
         classifier.prepare(&mut message);
         self.count.depth += 1;
@@ -59,7 +61,7 @@ impl DeadLetterCensus {
         let schedule = classifier.schedule(&message, now);
         match schedule.and_then(|schedule| apply_history(schedule, &message, history)) {
             Ok(MessageSchedule::Due | MessageSchedule::Quarantine) => {
-                match classifier.classify(message, RunFence { count: 0, time: now }) {
+                match classifier.classify(message, RunFence::at(0, now)) {
                     MessageDecision::Leave(KeptReason::Unmovable) => self.give_up(GiveUpReason::Unmovable),
                     MessageDecision::Leave(KeptReason::Incompatible) => {
                         self.give_up(GiveUpReason::Incompatible)

@@ -6,9 +6,11 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::traffic::{FailurePattern, TrafficHistory, TrafficWindow};
-use crate::settings::millis;
 use crate::settings::thresholds::{HOLD_TIME, WINDOW};
+use crate::time::TimestampExt;
 
 /// The thresholds of a circuit breaker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +40,7 @@ impl BreakerThresholds {
     /// Whether an outage has begun again. That takes as many deliveries as opening the breaker, because a few can all
     /// fail by chance.
     fn is_relapse(&self, traffic: &TrafficHistory) -> bool {
-        let mut windows = traffic.observed(0, self.pattern(0)).filter(|window| window.is_long);
+        let mut windows = traffic.observed(Timestamp::MIN, self.pattern(0)).filter(|window| window.is_long);
         windows
             .find(|window| window.counts.failures + window.counts.successes >= self.min_deliveries)
             .is_some_and(|window| self.is_unhealthy(window.counts))
@@ -49,21 +51,27 @@ impl BreakerThresholds {
 #[derive(Clone, Copy, Debug)]
 pub struct RetryBreaker {
     /// When the breaker was last open. Earlier deliveries don't count towards opening.
-    last_open: u64,
+    last_open: Timestamp,
     /// Until this time the window includes retried deliveries, and can't distinguish copies from successes.
-    earliest_close: u64,
+    earliest_close: Timestamp,
     /// The last window with failures and too few proven successes.
-    last_unhealthy: u64,
+    last_unhealthy: Timestamp,
     /// When the outage has ended. `None` until a success is proven, and again after a relapse.
-    outage_end: Option<u64>,
+    outage_end: Option<Timestamp>,
     failed_tests: u64,
 }
 
 impl RetryBreaker {
     /// A breaker without any history before `now`.
     #[must_use]
-    pub fn new(now: u64) -> Self {
-        Self { last_open: 0, earliest_close: 0, last_unhealthy: now, outage_end: None, failed_tests: 0 }
+    pub fn new(now: Timestamp) -> Self {
+        Self {
+            last_open: Timestamp::MIN,
+            earliest_close: Timestamp::MIN,
+            last_unhealthy: now,
+            outage_end: None,
+            failed_tests: 0,
+        }
     }
 
     /// For a closed breaker: the window of deliveries that opens it, if there is one.
@@ -73,7 +81,7 @@ impl RetryBreaker {
         thresholds: &BreakerThresholds,
     ) -> Option<TrafficWindow> {
         self.record_unhealthy(traffic.last()?.time);
-        self.earliest_close = self.last_unhealthy + 2 * millis(WINDOW);
+        self.earliest_close = self.last_unhealthy.plus(2 * WINDOW);
         // Acknowledgements may belong to copies in the DLQ, and only a long window can match the two.
         let found = traffic.observed(self.last_open, thresholds.pattern(self.failed_tests)).find(|window| {
             window.counts.failures + window.counts.successes >= thresholds.min_deliveries
@@ -92,7 +100,7 @@ impl RetryBreaker {
     }
 
     /// Restarts the time for which deliveries must succeed before the breaker closes.
-    pub(crate) fn record_unhealthy(&mut self, time: u64) {
+    pub(crate) fn record_unhealthy(&mut self, time: Timestamp) {
         self.last_unhealthy = time;
         self.outage_end = None;
     }
@@ -104,13 +112,16 @@ impl RetryBreaker {
 
     /// As [`Self::closes`], while messages are still retried.
     pub fn would_close(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
-        let recent = traffic.observed(0, thresholds.pattern(self.failed_tests)).find(|window| window.is_long);
+        let recent = traffic
+            .observed(Timestamp::MIN, thresholds.pattern(self.failed_tests))
+            .find(|window| window.is_long);
         let Some((window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {
             return false;
         };
         // The next updates of the counters still include deliveries without retries.
-        self.last_open = last.time + millis(WINDOW);
-        let mut latest = traffic.observed(0, thresholds.pattern(0)).take_while(|window| !window.is_long);
+        self.last_open = last.time.plus(WINDOW);
+        let mut latest =
+            traffic.observed(Timestamp::MIN, thresholds.pattern(0)).take_while(|window| !window.is_long);
         let would_reopen = latest.any(|window| {
             !window.has_acknowledgements && window.counts.failures >= thresholds.min_deliveries
         });
@@ -128,6 +139,6 @@ impl RetryBreaker {
             0 => (self.last_unhealthy, thresholds.close_after.max(HOLD_TIME)),
             _ => (*self.outage_end.get_or_insert(self.last_unhealthy), thresholds.close_after),
         };
-        last.time >= self.earliest_close && last.time.saturating_sub(since) >= millis(required).max(1)
+        last.time >= self.earliest_close && last.time > since && last.time.elapsed_since(since) >= required
     }
 }

@@ -8,13 +8,15 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::count::{DeadLetterCensus, RecoveryCount};
 use super::health::{ConsumerHealth, FalseAcknowledgements, HealthEvent};
 use super::traffic::TrafficHistory;
-use crate::settings::millis;
 use crate::settings::thresholds::{
     HOLD_TIME, MAX_TESTS, MAX_WAIT, PAUSE_PER_READ, TEST_INTERVAL, TEST_MESSAGES, WINDOW,
 };
+use crate::time::TimestampExt;
 
 /// What recovery does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +24,7 @@ pub enum RecoveryAction {
     /// It needs more samples.
     Observe,
     /// The counters show no success. The next test is at this time, or when the outage ends.
-    AwaitEnd(u64),
+    AwaitEnd(Timestamp),
     /// It reads the DLQ, to count the messages that are due.
     Count,
     /// It creates a replay.
@@ -31,7 +33,7 @@ pub enum RecoveryAction {
         others_succeed: bool,
     },
     /// Nothing can be done before this time.
-    Wait(u64),
+    Wait(Timestamp),
     /// No message is due, and none will be.
     Idle,
 }
@@ -51,14 +53,14 @@ pub struct AttemptResult {
 struct LastCount {
     count: RecoveryCount,
     /// When the depth of the DLQ first differed from the count.
-    changed: Option<u64>,
+    changed: Option<Timestamp>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct LastReplay {
-    created: u64,
+    created: Timestamp,
     /// `None` while it runs.
-    ended: Option<u64>,
+    ended: Option<Timestamp>,
     returned: u64,
     /// Whether messages have succeeded just before it, while no dead letter was a consumer's copy.
     follows_successes: bool,
@@ -67,7 +69,7 @@ struct LastReplay {
 /// The time before the next read or replay.
 #[derive(Clone, Copy, Debug, Default)]
 struct AttemptPause {
-    began: u64,
+    began: Timestamp,
     length: Duration,
 }
 
@@ -84,7 +86,7 @@ pub struct RecoveryTiming {
     /// The successes that no replay has followed yet. They make early repeats due.
     successes: u64,
     /// Since when every replay has left due messages.
-    left_since: Option<u64>,
+    left_since: Option<Timestamp>,
     last_count: Option<LastCount>,
     last_replay: Option<LastReplay>,
     read_time: Duration,
@@ -130,9 +132,9 @@ impl RecoveryTiming {
     }
 
     /// The returns that the counters may still include. `None` while a replay runs.
-    fn recent_returns(&self, now: u64) -> Option<u64> {
+    fn recent_returns(&self, now: Timestamp) -> Option<u64> {
         let Some(last) = self.last_replay else { return Some(0) };
-        Some(if now < last.ended? + 2 * millis(WINDOW) { last.returned } else { 0 })
+        Some(if now < last.ended?.plus(2 * WINDOW) { last.returned } else { 0 })
     }
 
     /// Learns from the dead letters how consumers report a failure. `retries` are those that consumers publish.
@@ -148,7 +150,7 @@ impl RecoveryTiming {
     }
 
     /// Records the result of a read of the DLQ.
-    pub fn on_count(&mut self, count: RecoveryCount, took: Duration, now: u64) {
+    pub fn on_count(&mut self, count: RecoveryCount, took: Duration, now: Timestamp) {
         if count.due == 0 {
             self.left_since = None;
             self.successes = 0;
@@ -162,21 +164,19 @@ impl RecoveryTiming {
     }
 
     /// Records a new replay. Call it after the replay's settings were derived from this state.
-    pub fn on_replay_created(&mut self, now: u64) {
+    pub fn on_replay_created(&mut self, now: Timestamp) {
         let follows_successes = self.successes > 0 && self.most_acknowledgements == 0;
         self.successes = 0;
         self.last_replay = Some(LastReplay { created: now, follows_successes, ..LastReplay::default() });
     }
 
     /// Records the result of a replay.
-    pub fn on_replay_ended(&mut self, result: AttemptResult, now: u64) {
+    pub fn on_replay_ended(&mut self, result: AttemptResult, now: Timestamp) {
         let created = self.last_replay.map_or(now, |last| last.created);
         let has_resumed = self.successes > 0;
         let length = match has_resumed || result.succeeded >= TEST_MESSAGES {
             true => Duration::ZERO,
-            false => {
-                TEST_INTERVAL.saturating_sub(Duration::from_millis(now.saturating_sub(created))).max(WINDOW)
-            }
+            false => TEST_INTERVAL.saturating_sub(now.elapsed_since(created)).max(WINDOW),
         };
         self.pause = AttemptPause { began: now, length };
         self.successes += result.succeeded;
@@ -197,7 +197,7 @@ impl RecoveryTiming {
     }
 
     /// Pauses, and reads the DLQ again. With `continues_soon` the pause is short.
-    pub fn restart(&mut self, continues_soon: bool, now: u64) {
+    pub fn restart(&mut self, continues_soon: bool, now: Timestamp) {
         self.pause = AttemptPause { began: now, length: if continues_soon { WINDOW } else { HOLD_TIME } };
         self.last_count = None;
     }
@@ -214,14 +214,14 @@ impl RecoveryTiming {
 
     /// If early repeats are due: the creation of the last replay.
     #[must_use]
-    pub fn excused_since(&self) -> Option<u64> {
+    pub fn excused_since(&self) -> Option<Timestamp> {
         self.last_replay.filter(|_| self.successes > 0).map(|last| last.created)
     }
 
     /// Whether the next replay moves all causes, even if their tests fail.
     #[must_use]
-    pub fn searches_all(&self, now: u64) -> bool {
-        self.health.successes > 0 && self.left_since.is_some_and(|since| since + millis(MAX_WAIT) <= now)
+    pub fn searches_all(&self, now: Timestamp) -> bool {
+        self.health.successes > 0 && self.left_since.is_some_and(|since| since.plus(MAX_WAIT) <= now)
     }
 
     /// The successes of the last replay, or those that have ended an outage.
@@ -243,7 +243,7 @@ impl RecoveryTiming {
 
     /// How many recent acknowledgements may belong to failed test messages. `moved` is the count of a running replay.
     #[must_use]
-    pub fn failed_tests(&self, moved: Option<u64>, now: u64) -> u64 {
+    pub fn failed_tests(&self, moved: Option<u64>, now: Timestamp) -> u64 {
         let is_test = !self.last_replay.is_some_and(|last| last.follows_successes);
         let running = moved.filter(|moved| is_test && *moved <= MAX_TESTS).map_or(0, |_| MAX_TESTS);
         let ended = self.recent_returns(now).filter(|_| self.successes == 0).unwrap_or_default();
@@ -261,7 +261,7 @@ impl RecoveryTiming {
     }
 
     /// The due messages, unless the DLQ has changed or another message has become due since the last read.
-    pub fn current_due(&self, now: u64) -> Option<u64> {
+    pub fn current_due(&self, now: Timestamp) -> Option<u64> {
         let is_current =
             |last: &LastCount| last.changed.is_none() && last.count.next_due.is_none_or(|due| now < due);
         self.last_count.filter(is_current).map(|last| last.count.due)
@@ -276,16 +276,16 @@ impl RecoveryTiming {
 
     /// The next action. No pause is longer than the rule's first delay.
     #[must_use]
-    pub fn decide(&self, first_delay: Duration, now: u64) -> RecoveryAction {
+    pub fn decide(&self, first_delay: Duration, now: Timestamp) -> RecoveryAction {
         if !self.has_samples {
             return RecoveryAction::Observe;
         }
         let Some(last) = self.last_count else { return RecoveryAction::Count };
         let mut time =
-            self.pause.began + millis(self.pause_for_reads().unwrap_or(self.pause.length).min(first_delay));
+            self.pause.began.plus(self.pause_for_reads().unwrap_or(self.pause.length).min(first_delay));
         if last.count.due == 0 {
             // New dead letters wait until the counters show whether other messages still succeed.
-            let after_change = last.changed.map(|changed| changed + millis(WINDOW.min(first_delay)));
+            let after_change = last.changed.map(|changed| changed.plus(WINDOW.min(first_delay)));
             let Some(next) = after_change.into_iter().chain(last.count.next_due).min() else {
                 return RecoveryAction::Idle;
             };
@@ -306,6 +306,7 @@ mod tests {
 
     use super::super::traffic::TrafficSample;
     use super::*;
+    use crate::time::from_epoch_seconds;
 
     #[rstest]
     #[case::all_fail(10, 10, false)]
@@ -323,7 +324,7 @@ mod tests {
         for second in 0..=60 {
             let committed = second * offsets_per_second;
             traffic.add(TrafficSample {
-                time: 1_000 * second,
+                time: from_epoch_seconds(second),
                 delivered: committed,
                 acknowledged: committed,
                 held: 0,
@@ -331,7 +332,14 @@ mod tests {
             });
             timing.observe(&traffic);
         }
-        timing.on_count(RecoveryCount { due: 1, ..RecoveryCount::default() }, Duration::ZERO, 60_000);
-        assert_eq!(timing.decide(TEST_INTERVAL, 60_000), RecoveryAction::Replay { others_succeed });
+        timing.on_count(
+            RecoveryCount { due: 1, ..RecoveryCount::default() },
+            Duration::ZERO,
+            from_epoch_seconds(60),
+        );
+        assert_eq!(
+            timing.decide(TEST_INTERVAL, from_epoch_seconds(60)),
+            RecoveryAction::Replay { others_succeed }
+        );
     }
 }

@@ -3,14 +3,16 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::settings::millis;
+use jiff::Timestamp;
+
 use crate::settings::thresholds::{HOLD_TIME, WINDOW};
+use crate::time::TimestampExt;
 
 /// One read of the counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TrafficSample {
     /// When they were read.
-    pub time: u64,
+    pub time: Timestamp,
     /// All deliveries of the work queue that need an acknowledgement.
     pub delivered: u64,
     /// All acknowledgements.
@@ -106,7 +108,7 @@ impl ObservedWindow {
         Self {
             counts: TrafficWindow { successes: successes.saturating_sub(failed_tests), failures, ..estimate },
             has_acknowledgements: acknowledged > 0,
-            is_long: last.time - first.time >= millis(WINDOW),
+            is_long: last.time.elapsed_since(first.time) >= WINDOW,
         }
     }
 }
@@ -126,7 +128,7 @@ impl TrafficHistory {
         if self.last().is_some_and(|last| !sample.continues(last)) {
             self.0.clear();
         }
-        while self.0.get(1).is_some_and(|second| second.counters.time + millis(HOLD_TIME) <= sample.time) {
+        while self.0.get(1).is_some_and(|second| second.counters.time.plus(HOLD_TIME) <= sample.time) {
             self.0.pop_front();
         }
         self.0.push_back(StoredSample { counters: sample, retrying });
@@ -141,13 +143,16 @@ impl TrafficHistory {
     /// The newest sample that is at least this much older than the last one.
     pub(super) fn before(&self, age: Duration) -> Option<&TrafficSample> {
         let now = self.last()?.time;
-        self.starts(0).map(|sample| &sample.counters).find(|sample| now - sample.time >= millis(age))
+        self.starts(Timestamp::MIN)
+            .map(|sample| &sample.counters)
+            .find(|sample| now.elapsed_since(sample.time) >= age)
     }
 
     /// The lowest depth of the DLQ since the last sample before the commit that `sample` shows.
     pub(super) fn lowest_depth_since_commit(&self, sample: &TrafficSample) -> u64 {
-        let earlier = self.starts(0).find(|earlier| earlier.counters.acknowledged < sample.acknowledged);
-        let since = earlier.map_or(0, |earlier| earlier.counters.time);
+        let earlier =
+            self.starts(Timestamp::MIN).find(|earlier| earlier.counters.acknowledged < sample.acknowledged);
+        let since = earlier.map_or(Timestamp::MIN, |earlier| earlier.counters.time);
         self.starts(since).map(|later| later.counters.dead_letters).min().unwrap_or_default()
     }
 
@@ -162,7 +167,7 @@ impl TrafficHistory {
     /// The windows that begin no earlier than `since` and end with the last sample, the shortest first.
     pub(super) fn observed(
         &self,
-        since: u64,
+        since: Timestamp,
         pattern: FailurePattern,
     ) -> impl Iterator<Item = ObservedWindow> {
         let last = self.0.back().copied().unwrap_or_default();
@@ -170,7 +175,7 @@ impl TrafficHistory {
         self.starts(since).map(move |first| ObservedWindow::between(first, &last, pattern, ended))
     }
 
-    fn starts(&self, since: u64) -> impl Iterator<Item = &StoredSample> {
+    fn starts(&self, since: Timestamp) -> impl Iterator<Item = &StoredSample> {
         self.0.iter().rev().take_while(move |first| first.counters.time >= since)
     }
 }

@@ -2,31 +2,33 @@
 
 use std::collections::VecDeque;
 
+use jiff::Timestamp;
+
 use super::traffic::{TrafficHistory, TrafficSample, TrafficWindow};
-use crate::settings::millis;
 use crate::settings::thresholds::{
     MAX_TESTS, QUIET_RATE_LIMIT, RATE_FACTOR, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TOLERANCE,
     TRAFFIC_MEMORY, WINDOW,
 };
+use crate::time::{TimestampExt, millis};
 
 /// The rate at which producers usually publish to the work queue.
 #[derive(Clone, Debug, Default)]
 pub struct UsualTraffic {
     rates: VecDeque<f32>,
-    next_sample: u64,
+    next_sample: Timestamp,
     /// Until this time the counters include a replay.
-    replay_ends: u64,
+    replay_ends: Timestamp,
     minute_began: Option<TrafficSample>,
     /// The successes per second in the busiest minute.
     peak: f32,
-    peak_time: u64,
+    peak_time: Timestamp,
 }
 
 impl UsualTraffic {
     /// Adds the broker's current figure, in messages per second.
-    pub fn add(&mut self, per_second: f64, now: u64) {
+    pub fn add(&mut self, per_second: f64, now: Timestamp) {
         if now >= self.next_sample.max(self.replay_ends) {
-            self.next_sample = now + millis(STATISTICS_INTERVAL);
+            self.next_sample = now.plus(STATISTICS_INTERVAL);
             self.rates.push_front(per_second as f32);
             self.rates.truncate(TRAFFIC_MEMORY.div_duration_f32(STATISTICS_INTERVAL) as usize);
         }
@@ -34,7 +36,7 @@ impl UsualTraffic {
 
     /// As [`Self::add`], but after the first minute it skips the figures of an outage. Consumers that publish their own
     /// retries multiply the rate then.
-    pub fn add_unless_failing(&mut self, per_second: f64, traffic: &TrafficHistory, now: u64) {
+    pub fn add_unless_failing(&mut self, per_second: f64, traffic: &TrafficHistory, now: Timestamp) {
         let window = traffic
             .before(WINDOW)
             .zip(traffic.last())
@@ -50,25 +52,26 @@ impl UsualTraffic {
     pub fn add_counters(&mut self, sample: TrafficSample) {
         self.minute_began.take_if(|first| first.time < self.replay_ends || !sample.continues(first));
         let first = *self.minute_began.get_or_insert(sample);
-        let elapsed = sample.time - first.time;
-        if elapsed < millis(TEST_INTERVAL) {
+        let elapsed = sample.time.elapsed_since(first.time);
+        if elapsed < TEST_INTERVAL {
             return;
         }
         self.minute_began = Some(sample);
-        let handled = TrafficWindow::between(&first, &sample).successes as f32 * 1_000.0 / elapsed as f32;
+        let handled =
+            TrafficWindow::between(&first, &sample).successes as f32 * 1_000.0 / millis(elapsed) as f32;
         // Consumers that publish their own retries acknowledge a failing message several times.
         let samples = TEST_INTERVAL.div_duration_f32(STATISTICS_INTERVAL);
         let handled = handled.min(self.rates.iter().take(samples as usize).sum::<f32>() / samples);
-        if handled >= self.peak || sample.time > self.peak_time + millis(RATE_MEMORY) {
+        if handled >= self.peak || sample.time > self.peak_time.plus(RATE_MEMORY) {
             self.peak = handled;
             self.peak_time = sample.time;
         }
     }
 
     /// Ignores the next figures if a running replay has `moved` more than its test messages.
-    pub fn skip_replay(&mut self, moved: Option<u64>, now: u64) {
+    pub fn skip_replay(&mut self, moved: Option<u64>, now: Timestamp) {
         if moved > Some(MAX_TESTS) {
-            self.replay_ends = now + millis(WINDOW);
+            self.replay_ends = now.plus(WINDOW);
         }
     }
 
@@ -97,11 +100,12 @@ impl UsualTraffic {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::from_epoch_seconds;
 
     #[test]
     fn limit_never_falls_below_a_quarter_of_the_traffic() {
         let mut usual = UsualTraffic::default();
-        usual.add(20.0, 0);
+        usual.add(20.0, Timestamp::UNIX_EPOCH);
         assert_eq!([40, 8, 5].map(|harmful| usual.limit_below(harmful)), [Some(20), Some(5), None]);
     }
 
@@ -110,7 +114,7 @@ mod tests {
         let mut usual = UsualTraffic::default();
         let mut traffic = TrafficHistory::default();
         for second in (0..600_u64).step_by(5) {
-            let time = 1_000 * second;
+            let time = from_epoch_seconds(second);
             let dead_letters = 2 * second.saturating_sub(60);
             let delivered = 2 * second + dead_letters;
             traffic.add(TrafficSample { time, delivered, acknowledged: delivered, held: 0, dead_letters });
@@ -123,7 +127,7 @@ mod tests {
     fn acknowledged_retries_are_no_peak() {
         let mut usual = UsualTraffic::default();
         for second in (0..120).step_by(5) {
-            let time = 1_000 * second;
+            let time = from_epoch_seconds(second);
             usual.add(20.0, time);
             usual.add_counters(TrafficSample {
                 time,

@@ -10,7 +10,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use crate::settings::RunGuard;
+use crate::time::TimestampExt;
 
 /// How long a successful sample lets the run get ahead. One outstanding sample keeps a slower consumer busy.
 const TRUST_TIME: Duration = Duration::from_secs(120);
@@ -27,7 +30,7 @@ pub struct DepthCheck {
     /// Messages moved by the run so far.
     pub moved: u64,
     /// The time of the count.
-    pub time: Duration,
+    pub time: Timestamp,
 }
 
 impl DepthCheck {
@@ -45,7 +48,7 @@ pub struct GuardCheck {
     pub finished: Option<u64>,
     /// The new dead letters, of any origin.
     pub arrived: u64,
-    pub time: Duration,
+    pub time: Timestamp,
 }
 
 impl GuardCheck {
@@ -66,9 +69,9 @@ pub struct FailedSample {
 struct TriedMark {
     tried: u64,
     failed: u64,
-    time: Duration,
+    time: Timestamp,
     /// The time of the last check with that number.
-    until: Duration,
+    until: Timestamp,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -85,7 +88,7 @@ pub struct ReplayGuard {
     arrived_at_count: u64,
     /// The number of moved messages and the time that must be reached before the next count. Otherwise a steady flow of
     /// other dead letters would leave the run no time to move.
-    next_count: (u64, Duration),
+    next_count: (u64, Timestamp),
     /// The tried messages that have made room for further ones.
     judged: u64,
     is_trusted: bool,
@@ -164,7 +167,7 @@ impl ReplayGuard {
         &mut self,
         returned: Option<u64>,
         guard: &RunGuard,
-        next_count: Duration,
+        next_count: Timestamp,
     ) -> Option<FailedSample> {
         let previous = self.counted;
         let current = self.current_mark();
@@ -194,7 +197,7 @@ impl ReplayGuard {
         let is_first_sample =
             self.last.finished.is_some() && self.judged < self.earlier + u64::from(guard.sample);
         let usual = if is_first_sample { 0.0 } else { self.usual };
-        let uncounted_time = last.time.saturating_sub(first.time.max(self.counted.time));
+        let uncounted_time = last.time.elapsed_since(first.time.max(self.counted.time));
         returned(last.failed.saturating_sub(first.failed), usual, uncounted_time)
     }
 
@@ -207,7 +210,7 @@ impl ReplayGuard {
         }
         self.is_trusted = succeeds
             && last.tried >= first.tried.max(self.earlier) + u64::from(guard.sample)
-            && self.last.time <= first.until + TRUST_TIME;
+            && self.last.time <= first.until.plus(TRUST_TIME);
     }
 }
 

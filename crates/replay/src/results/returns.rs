@@ -11,6 +11,8 @@ use std::sync::Arc;
 pub use self::causes::ReturnCauses;
 pub use self::released_queue::ReleasedQueue;
 pub use self::sqs::SentMessage;
+use jiff::Timestamp;
+
 use self::sqs::SentMessages;
 use crate::cause::Cause;
 use crate::count::Count;
@@ -25,6 +27,7 @@ use crate::message::{HeaderValue, Message, death};
 use crate::selection::classifier::was_moved_by;
 use crate::selection::end_offsets::EndOffsets;
 use crate::settings::RunFence;
+use crate::time::{to_epoch_millis, to_epoch_seconds};
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
 const MAX_REMEMBERED: usize = 250_000;
@@ -66,12 +69,12 @@ impl ReturnKey {
     }
 }
 
-/// The latest messages that a worker has published, each with the time in milliseconds since 1970.
+/// The latest messages that a worker has published, each with its time.
 #[derive(Debug, Default)]
 pub struct MovedKeys {
-    keys: VecDeque<(ReturnKey, u64)>,
+    keys: VecDeque<(ReturnKey, Timestamp)>,
     /// The bodies of the latest ones, for a consumer that copies a failed message without its id.
-    bodies: VecDeque<(ReturnKey, u64)>,
+    bodies: VecDeque<(ReturnKey, Timestamp)>,
     /// Replaces the keys if the broker answers each publish with an id.
     sent: Arc<SentMessages>,
     /// The index of each one's cause in the plan. `None` for a key that messages of several causes share.
@@ -86,14 +89,14 @@ impl MovedKeys {
         }
     }
 
-    pub fn record(&mut self, return_key: ReturnKey, time: u64, criteria: &ReturnCriteria) {
+    pub fn record(&mut self, return_key: ReturnKey, time: Timestamp, criteria: &ReturnCriteria) {
         if self.keys.len() >= if criteria.may_drop_headers { MAX_REMEMBERED } else { MAX_SAMPLED } {
             self.keys.pop_front();
         }
         self.keys.push_back((return_key, time));
     }
 
-    pub fn record_body(&mut self, body: ReturnKey, time: u64) {
+    pub fn record_body(&mut self, body: ReturnKey, time: Timestamp) {
         if self.bodies.len() >= MAX_SAMPLED {
             self.bodies.pop_front();
         }
@@ -346,7 +349,7 @@ impl ReturnCounter {
             return false;
         }
         let failed_at = frameworks.recorded_time(message);
-        if failed_at.is_some_and(|time| time > self.fence.time / 1_000) {
+        if failed_at.is_some_and(|time| time > to_epoch_seconds(self.fence.time)) {
             return false;
         }
         *leftovers += 1;
@@ -370,7 +373,7 @@ impl ReturnCounter {
         // NATS marks no message either, but records when it arrived.
         let is_earlier_record = is_earlier_record.or_else(|| {
             let stored_at = message.origin.stored_at()?;
-            Some(self.earlier.count > 0 && stored_at < self.fence.time)
+            Some(self.earlier.count > 0 && stored_at < to_epoch_millis(self.fence.time))
         });
         let is_new = match is_earlier_record {
             Some(is_earlier) => !is_earlier,
@@ -383,7 +386,8 @@ impl ReturnCounter {
             has_replay_headers
                 || message.origin.is_collected()
                 || is_earlier_record == Some(true)
-                || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
+                || (!is_new
+                    && death::last_time(message).is_some_and(|time| time < to_epoch_seconds(self.fence.time)))
                 || Failure::read(message, context).is_foreign(queues)
         };
         let may_be_rebuilt = (is_new || self.earlier.may_include_returns) && *may_drop_headers;
@@ -428,12 +432,17 @@ impl ReturnCounter {
 
 /// Whether another replay may have moved a return of this run, and so replaced its headers.
 fn was_replayed_since(message: &Message, fence: RunFence) -> bool {
-    message.properties.header(header::AT).and_then(read_integer).is_some_and(|time| time >= fence.time)
+    message
+        .properties
+        .header(header::AT)
+        .and_then(read_integer)
+        .is_some_and(|time| time >= to_epoch_millis(fence.time))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::from_epoch_millis;
 
     fn message(body: &str) -> Message {
         Message { body: body.into(), redelivered: true, ..Message::default() }
@@ -456,10 +465,15 @@ mod tests {
         };
         let mut fingerprints = MovedKeys::default();
         for (body, time) in moved {
-            fingerprints.record(ReturnKey::of(&message(body)), *time, &criteria);
+            fingerprints.record(ReturnKey::of(&message(body)), from_epoch_millis(*time), &criteria);
         }
         let earlier = EarlierMessages { count: earlier, were_read: true, may_include_returns: false };
-        ReturnCounter::new(criteria, &fingerprints, RunFence { count: 0, time: 5 }, earlier)
+        ReturnCounter::new(
+            criteria,
+            &fingerprints,
+            RunFence { count: 0, time: from_epoch_millis(5) },
+            earlier,
+        )
     }
 
     /// The returned and the unidentified messages.
@@ -544,7 +558,7 @@ mod tests {
         #[case] wanted: (u64, u64, u64),
     ) {
         let mut counter = counter(&[("a", 5)], 0);
-        counter.fence.time = 1_800_000_000_000;
+        counter.fence.time = Timestamp::constant(1_800_000_000, 0);
         counter.expect_leftovers();
         let mut letter = Message { redelivered, ..message("a") };
         letter.properties.headers = failed_at.map(|time| {

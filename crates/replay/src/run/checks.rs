@@ -1,6 +1,6 @@
 //! The observations while messages move: checks of the queues, and samples of the consumers.
 
-use std::time::Duration;
+use jiff::Timestamp;
 
 use super::event::{CheckedTarget, RunObservation, TargetQuery};
 use super::stage::ReplayStage;
@@ -9,6 +9,7 @@ use crate::engine::CommandNumber;
 use crate::exits::RunDepth;
 use crate::policy::{MAX_SILENT_WAIT, Notice};
 use crate::results::replay_guard::DepthCheck;
+use crate::time::TimestampExt;
 
 #[derive(Debug)]
 pub(super) struct PendingCheck {
@@ -29,7 +30,7 @@ struct PartAtCheck {
 
 impl Run {
     /// The exits of a part that has left still matter for the messages that wait in its target.
-    pub(super) fn begin_check(&mut self, number: CommandNumber, now: Duration) -> Vec<TargetQuery> {
+    pub(super) fn begin_check(&mut self, number: CommandNumber, now: Timestamp) -> Vec<TargetQuery> {
         let of_engine = self.engine.run_depth();
         let is_joint = self.is_joint();
         let mut check = PendingCheck { number, parts: Vec::new() };
@@ -69,7 +70,7 @@ impl Run {
         number: CommandNumber,
         ready: u64,
         targets: Vec<CheckedTarget>,
-        now: Duration,
+        now: Timestamp,
     ) {
         let Some(check) = self.check.take_if(|check| check.number == number) else { return };
         let Some(depth) = self.engine.on_checked(number, ready, now) else { return };
@@ -85,7 +86,7 @@ impl Run {
         before: &PartAtCheck,
         checked: CheckedTarget,
         depth: DepthCheck,
-        now: Duration,
+        now: Timestamp,
     ) {
         let CheckedTarget { mut report, loses_failures, needs_progress, other_queues } = checked;
         let mut in_target = before.moved;
@@ -119,7 +120,7 @@ impl Run {
     }
 
     /// A pause needs samples only while the consumers advance. A run that ends in it then knows their results.
-    pub(super) fn request_samples(&mut self, now: Duration) {
+    pub(super) fn request_samples(&mut self, now: Timestamp) {
         let is_over = match &self.phase {
             RunPhase::Moving | RunPhase::Settling(_) => false,
             RunPhase::Concluding(conclusion) => !conclusion.is_waiting(),
@@ -129,7 +130,7 @@ impl Run {
         for (index, part) in self.parts.iter_mut().enumerate() {
             let is_paused = part.state.findings.next_test.is_some() || is_suspended;
             let is_quiet = part.state.activity.stage != ReplayStage::AwaitingResults
-                && now >= part.evidence.consumers().last_advance() + MAX_SILENT_WAIT;
+                && now >= part.evidence.consumers().last_advance().plus(MAX_SILENT_WAIT);
             let is_idle = is_over || (is_paused && is_quiet);
             if !is_idle
                 && part.follows_consumers(&self.controls)

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::event::{
     CountUrgency, CountedReturns, RemainingMessages, ReturnQuery, RunCommand, RunObservation,
 };
@@ -10,6 +12,7 @@ use super::stage::ReplayStage;
 use super::state::PartActivity;
 use super::{Run, RunPhase};
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
+use crate::time::TimestampExt;
 
 /// The time between two attempts to count the returns.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -29,7 +32,7 @@ enum ConclusionStep {
     Accounting,
     /// The count begins when all waits are over, and not before this time.
     Waiting {
-        count_at: Duration,
+        count_at: Timestamp,
         obstacle: Option<String>,
     },
     Counting(Vec<usize>),
@@ -67,7 +70,7 @@ impl Run {
         Self { phase: RunPhase::Concluding(Conclusion::new(outcome)), ..self }
     }
 
-    pub(super) fn on_disconnected(&mut self, now: Duration) {
+    pub(super) fn on_disconnected(&mut self, now: Timestamp) {
         let RunPhase::Disconnecting(end) = &self.phase else { return };
         let mut end = end.clone();
         if self.is_joint() {
@@ -94,7 +97,7 @@ impl Run {
         (0..self.parts.len()).filter(|index| self.parts[*index].end.is_none()).collect()
     }
 
-    pub(super) fn advance_conclusion(&mut self, now: Duration) {
+    pub(super) fn advance_conclusion(&mut self, now: Timestamp) {
         let parts = self.open_parts();
         let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         match conclusion.step {
@@ -116,7 +119,7 @@ impl Run {
         &mut self,
         is_complete: bool,
         found: &[RemainingMessages],
-        now: Duration,
+        now: Timestamp,
     ) {
         let parts = self.open_parts();
         let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
@@ -135,7 +138,7 @@ impl Run {
         }
     }
 
-    fn wait_for_results(&mut self, now: Duration) {
+    fn wait_for_results(&mut self, now: Timestamp) {
         let (parts, context) = self.split(now);
         let deadlines = Vec::from_iter(parts.iter().map(|part| part.deadline(context)));
         let RunPhase::Concluding(Conclusion { waits, step, is_cut_short, .. }) = &mut self.phase else {
@@ -175,7 +178,7 @@ impl Run {
         part: usize,
         depth: Option<u64>,
         problem: Option<String>,
-        now: Duration,
+        now: Timestamp,
     ) {
         let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         if let Some(wait) = conclusion.waits.iter_mut().find(|wait| wait.part == part) {
@@ -184,13 +187,13 @@ impl Run {
     }
 
     /// The read of a leased queue takes too long for a user who waits.
-    fn count_returns(&mut self, urgency: CountUrgency, now: Duration) {
+    fn count_returns(&mut self, urgency: CountUrgency, now: Timestamp) {
         let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         let to_query = |wait: &FinalWait| {
             let part = &self.parts[wait.part];
             let is_read =
                 wait.counts_returns() && (urgency != CountUrgency::Brief || part.facts.leased.is_none());
-            let query = part.to_return_query(wait.part, Duration::ZERO).filter(|_| is_read)?;
+            let query = part.to_return_query(wait.part, Timestamp::UNIX_EPOCH).filter(|_| is_read)?;
             Some(ReturnQuery { has_steady_depth: wait.has_steady_depth(), ..query })
         };
         let queries = Vec::from_iter(conclusion.waits.iter().filter_map(to_query));
@@ -201,23 +204,23 @@ impl Run {
         self.output.observe(RunObservation::FinalReturns { queries, urgency });
     }
 
-    pub(super) fn on_final_returns_counted(&mut self, counts: Vec<CountedReturns>, now: Duration) {
+    pub(super) fn on_final_returns_counted(&mut self, counts: Vec<CountedReturns>, now: Timestamp) {
         let RunPhase::Concluding(conclusion) = &mut self.phase else { return };
         let ConclusionStep::Counting(parts) = &mut conclusion.step else { return };
         let parts = std::mem::take(parts);
         self.end_with_counts(&parts, counts, now);
     }
 
-    pub(super) fn on_final_count_postponed(&mut self, why: String, now: Duration) {
+    pub(super) fn on_final_count_postponed(&mut self, why: String, now: Timestamp) {
         if let RunPhase::Concluding(Conclusion { step: step @ ConclusionStep::Counting(_), .. }) =
             &mut self.phase
         {
-            *step = ConclusionStep::Waiting { count_at: now + RETRY_DELAY, obstacle: Some(why) };
+            *step = ConclusionStep::Waiting { count_at: now.plus(RETRY_DELAY), obstacle: Some(why) };
         }
     }
 
     /// `counts` are the returns of the `counted` parts.
-    fn end_with_counts(&mut self, counted: &[usize], counts: Vec<CountedReturns>, now: Duration) {
+    fn end_with_counts(&mut self, counted: &[usize], counts: Vec<CountedReturns>, now: Timestamp) {
         let RunPhase::Concluding(conclusion) = std::mem::replace(&mut self.phase, RunPhase::Ended) else {
             return;
         };

@@ -1,7 +1,8 @@
 //! The events that a run receives, and the commands that it gives to its driver. Parts are named by their index.
 
 use std::collections::HashSet;
-use std::time::Duration;
+
+use jiff::Timestamp;
 
 use crate::count::Count;
 use crate::engine::{CommandNumber, EngineCommand, EngineEvent, Tag};
@@ -171,7 +172,7 @@ pub struct RemainingMessages {
 #[derive(Debug, Default)]
 pub(super) struct Output {
     pub(super) commands: Vec<RunCommand>,
-    pub(super) wake: Option<Duration>,
+    pub(super) wake: Option<Timestamp>,
 }
 
 impl Output {
@@ -180,8 +181,8 @@ impl Output {
     }
 
     /// Whether a time has come. If not, the run is woken at that time.
-    pub(super) fn is_due(&mut self, at: Duration, now: Duration) -> bool {
-        if now < at && at < Duration::MAX {
+    pub(super) fn is_due(&mut self, at: Timestamp, now: Timestamp) -> bool {
+        if now < at && at < Timestamp::MAX {
             self.wake = Some(self.wake.map_or(at, |wake| wake.min(at)));
         }
         at <= now

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::event::{CountedReturns, Output, RemainingMessages, RunObservation};
 use super::part::Part;
 use super::stage::ReplayStage;
@@ -14,6 +16,7 @@ use crate::results::returns::ReleasedQueue;
 use crate::settings::ReplayControls;
 use crate::settings::setting_names::NamedSetting;
 use crate::settings::thresholds::STATISTICS_DELAY;
+use crate::time::TimestampExt;
 
 /// The interval between reads of the target's settings and of the replayed queue's depth.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3);
@@ -23,11 +26,11 @@ pub(super) struct FinalWait {
     pub(super) part: usize,
     /// Why its returns are not counted.
     exemption: Option<String>,
-    began: Duration,
-    ended: Option<Duration>,
+    began: Timestamp,
+    ended: Option<Timestamp>,
     released: ReleasedQueue,
     /// When the last refresh was requested.
-    refreshed: Duration,
+    refreshed: Timestamp,
     is_refreshing: bool,
     /// Why the settings of the target could not be read.
     problem: Option<String>,
@@ -40,7 +43,7 @@ impl FinalWait {
         part: &mut Part,
         found: &RemainingMessages,
         controls: &ReplayControls,
-        now: Duration,
+        now: Timestamp,
     ) -> Option<Self> {
         let Checkpoint { counts, in_flight, .. } = part.state.checkpoint.as_ref()?;
         // A killed worker may have moved messages without counting them.
@@ -88,14 +91,14 @@ impl FinalWait {
         &mut self,
         part: &Part,
         controls: &ReplayControls,
-        deadline: Duration,
+        deadline: Timestamp,
         output: &mut Output,
-        now: Duration,
-    ) -> Option<(String, Duration)> {
+        now: Timestamp,
+    ) -> Option<(String, Timestamp)> {
         if self.ended.is_some() {
             return None;
         }
-        let minimum = self.began + controls.guard.wait_for_returns;
+        let minimum = self.began.plus(controls.guard.wait_for_returns);
         let wait = match self
             .latest_result(part, controls, deadline)
             .filter(|time| !output.is_due(*time, now))
@@ -121,7 +124,9 @@ impl FinalWait {
             }
         };
         // Messages that still wait in the target can take an exit that has changed since their move.
-        if !self.is_refreshing && (wait.is_none() || output.is_due(self.refreshed + REFRESH_INTERVAL, now)) {
+        if !self.is_refreshing
+            && (wait.is_none() || output.is_due(self.refreshed.plus(REFRESH_INTERVAL), now))
+        {
             self.refreshed = now;
             self.is_refreshing = true;
             self.ended = wait.is_none().then_some(now);
@@ -131,10 +136,15 @@ impl FinalWait {
     }
 
     /// The time until which the consumers can show more, unless they come closer to the last message meanwhile.
-    fn latest_result(&self, part: &Part, controls: &ReplayControls, deadline: Duration) -> Option<Duration> {
+    fn latest_result(
+        &self,
+        part: &Part,
+        controls: &ReplayControls,
+        deadline: Timestamp,
+    ) -> Option<Timestamp> {
         let Part { evidence, facts, .. } = part;
         let failure_time = facts.failure_time.duration();
-        let is_failure_in_time = self.began.saturating_add(failure_time) <= deadline;
+        let is_failure_in_time = self.began.plus(failure_time) <= deadline;
         let failure_time = if is_failure_in_time { failure_time } else { Duration::ZERO };
         // A leased queue does not show whether it has consumers.
         let expects_consumers = controls.guard.require_consumers || facts.leased.is_none();
@@ -145,7 +155,7 @@ impl FinalWait {
             && !controls.guard.wait_for_returns.is_zero();
         let patience = if evidence.is_silent() { Duration::ZERO } else { MAX_JOB_TIME };
         let last_advance = evidence.consumers().last_advance().max(self.began);
-        can_learn_more.then(|| (last_advance + patience + failure_time).min(deadline))
+        can_learn_more.then(|| last_advance.plus(patience).plus(failure_time).min(deadline))
     }
 
     pub(super) fn on_refreshed(
@@ -153,13 +163,13 @@ impl FinalWait {
         part: &Part,
         depth: Option<u64>,
         problem: Option<String>,
-        now: Duration,
+        now: Timestamp,
     ) {
         self.is_refreshing = false;
         self.problem = self.problem.take().or(problem);
         let delay = if part.facts.leased.is_some() { LEASED_COUNT_DELAY } else { STATISTICS_DELAY };
         if let Some(depth) = depth {
-            self.released.record_depth(depth, self.refreshed.min(now) < self.began + delay);
+            self.released.record_depth(depth, self.refreshed.min(now) < self.began.plus(delay));
         }
     }
 
@@ -169,7 +179,7 @@ impl FinalWait {
         part: &mut Part,
         counted: Option<CountedReturns>,
         is_cut_short: bool,
-        now: Duration,
+        now: Timestamp,
     ) -> FinalCheck {
         let unread =
             || Count::unknown(self.exemption.as_deref().unwrap_or("the replay has ended before the count"));
@@ -198,14 +208,14 @@ impl FinalWait {
             unfinished,
             grade: part.evidence.grade(),
             has_undelivered: part.evidence.has_undelivered(),
-            waited: self.ended.map(|ended| ended.min(now) - self.began),
+            waited: self.ended.map(|ended| ended.min(now).elapsed_since(self.began)),
             is_cut_short: is_cut_short && self.counts_returns(),
         }
     }
 }
 
 impl Part {
-    pub(super) fn show_final_wait(&mut self, why: &str, until: Duration, controls: &ReplayControls) {
+    pub(super) fn show_final_wait(&mut self, why: &str, until: Timestamp, controls: &ReplayControls) {
         let messages = self.facts.words().messages;
         let moved = match self.moved() >= self.facts.total {
             true => format!("all {messages} have moved"),

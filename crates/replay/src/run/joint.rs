@@ -4,7 +4,7 @@
 //! arrivals for its own, until a read has counted them. A part that needs a pause or a pace is handed over: it continues
 //! in a run of its own afterwards.
 
-use std::time::Duration;
+use jiff::Timestamp;
 
 use super::Run;
 use super::stage::ReplayStage;
@@ -12,11 +12,12 @@ use super::state::PartActivity;
 use crate::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use crate::engine::{MessageLabel, PassEnd};
 use crate::policy::{Allowance, MAX_SILENT_WAIT, Permit, TargetReport, Wait, takes_messages};
-use crate::settings::{RunFence, millis};
+use crate::settings::RunFence;
+use crate::time::TimestampExt;
 
 impl Run {
     /// Takes the permit of each part that is moving.
-    pub(super) fn join_permits(&mut self, permits: Vec<Option<Permit>>, now: Duration) -> Permit {
+    pub(super) fn join_permits(&mut self, permits: Vec<Option<Permit>>, now: Timestamp) -> Permit {
         let mut joint = Permit::UNLIMITED;
         for (index, permit) in permits.into_iter().enumerate() {
             let part = &mut self.parts[index];
@@ -30,7 +31,7 @@ impl Run {
                     let is_limited = *messages < remaining && (*messages == 0 || since.is_some());
                     *since = is_limited.then(|| since.unwrap_or(now));
                     *messages == 0
-                        && since.is_some_and(|since| self.output.is_due(since + MAX_SILENT_WAIT, now))
+                        && since.is_some_and(|since| self.output.is_due(since.plus(MAX_SILENT_WAIT), now))
                 }
                 Permit::Read(_) => false,
                 Permit::Wait(_) | Permit::End(_) => true,
@@ -55,7 +56,7 @@ impl Run {
         joint
     }
 
-    pub(super) fn check_joint_target(&mut self, index: usize, report: &TargetReport, now: Duration) {
+    pub(super) fn check_joint_target(&mut self, index: usize, report: &TargetReport, now: Timestamp) {
         let part = &self.parts[index];
         let has_more = part.moved() + part.flow.unsettled < part.facts.total;
         if part.is_moving() && has_more && !takes_messages(report, &self.controls.guard, &part.facts) {
@@ -63,7 +64,7 @@ impl Run {
         }
     }
 
-    pub(super) fn hand_over(&mut self, index: usize, now: Duration) {
+    pub(super) fn hand_over(&mut self, index: usize, now: Timestamp) {
         let part = &mut self.parts[index];
         part.end = Some(RunEnd::Interrupted);
         part.handed_over = Some(now);
@@ -88,15 +89,14 @@ impl Run {
     }
 
     /// Hands over the parts that have more to move. Each keeps only its share of the time.
-    pub(super) fn divide_joint_run(&mut self, is_cancelled: bool, now: Duration) {
+    pub(super) fn divide_joint_run(&mut self, is_cancelled: bool, now: Timestamp) {
         let total = self.engine.counts().replayed.max(1);
         for index in 0..self.parts.len() {
             let part = &mut self.parts[index];
             let started = part.state.checkpoint.as_ref().and_then(|checkpoint| checkpoint.started);
-            let own =
-                now.saturating_sub(self.began).mul_f64(part.replayed().min(total) as f64 / total as f64);
+            let own = now.elapsed_since(self.began).mul_f64(part.replayed().min(total) as f64 / total as f64);
             if let Some(started) = started.filter(|_| self.engine.has_connected()) {
-                part.excused += now.saturating_sub(Duration::from_millis(started)).saturating_sub(own);
+                part.excused += now.elapsed_since(started).saturating_sub(own);
             }
             part.is_exhausted |= part.moved() >= part.facts.total;
             part.handed_over = None;
@@ -108,13 +108,13 @@ impl Run {
     }
 
     /// A part of a joint run has no checkpoint until its first publish.
-    pub(super) fn begin_part(&mut self, label: MessageLabel, now: Duration) {
+    pub(super) fn begin_part(&mut self, label: MessageLabel, now: Timestamp) {
         let Some(fence) = self.engine.fence().filter(|_| self.is_joint()) else { return };
         let moved = self.parts.iter().map(super::Part::moved).sum();
         self.parts[usize::from(label.part)].state.checkpoint.get_or_insert_with(|| Checkpoint {
             fence: RunFence { count: fence.count.saturating_sub(moved), ..fence },
             counts: Counts::default(),
-            started: Some(millis(now)),
+            started: Some(now),
             under_way: 0,
             in_flight: 0,
         });

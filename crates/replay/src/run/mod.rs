@@ -7,7 +7,7 @@
 //!
 //! A run has one or more [parts](Part), each with its own [evidence](crate::evidence) and [policies](crate::policy). It
 //! first moves their messages in the passes of one [engine](crate::engine), and then waits for the results. Several parts
-//! share their passes while none needs its own pace: see [`joint`]. Times count from 1970.
+//! share their passes while none needs its own pace: see [`joint`].
 
 mod checks;
 mod conclusion;
@@ -21,6 +21,8 @@ mod state;
 mod transfer;
 
 use std::time::Duration;
+
+use jiff::Timestamp;
 
 use self::checks::PendingCheck;
 use self::conclusion::Conclusion;
@@ -59,7 +61,7 @@ pub struct Run {
     phase: RunPhase,
     controls: ReplayControls,
     is_stopping: bool,
-    began: Duration,
+    began: Timestamp,
     time_limit: Duration,
     /// Whether the next pass begins at the first step of the ramp.
     restarts_ramp: bool,
@@ -78,7 +80,7 @@ impl Run {
         options: EngineOptions,
         limits: Limits,
         controls: ReplayControls,
-        now: Duration,
+        now: Timestamp,
     ) -> Self {
         let checkpoint = if let [only] = parts.as_slice() { only.state.checkpoint.clone() } else { None };
         let mut run = Self {
@@ -105,7 +107,7 @@ impl Run {
     pub fn step(
         &mut self,
         events: impl IntoIterator<Item = impl Into<RunEvent>>,
-        now: Duration,
+        now: Timestamp,
     ) -> Vec<RunCommand> {
         self.output.wake = None;
         for event in events {
@@ -119,7 +121,7 @@ impl Run {
         std::mem::take(&mut self.output.commands)
     }
 
-    fn handle(&mut self, event: RunEvent, now: Duration) {
+    fn handle(&mut self, event: RunEvent, now: Timestamp) {
         match event {
             RunEvent::Engine(event) => self.handle_engine_event(event, now),
             RunEvent::QueuesChecked { number, ready, targets } => {
@@ -165,7 +167,7 @@ impl Run {
         self.parts.len() > 1
     }
 
-    fn split(&mut self, now: Duration) -> (&mut [Part], RunContext<'_>) {
+    fn split(&mut self, now: Timestamp) -> (&mut [Part], RunContext<'_>) {
         let context = RunContext {
             now,
             controls: &self.controls,
@@ -178,13 +180,13 @@ impl Run {
         (&mut self.parts, context)
     }
 
-    fn notify_moving_parts(&mut self, notice: &Notice<'_>, now: Duration) {
+    fn notify_moving_parts(&mut self, notice: &Notice<'_>, now: Timestamp) {
         let (parts, context) = self.split(now);
         parts.iter_mut().filter(|part| part.is_moving()).for_each(|part| part.notify(notice, context));
     }
 
     /// Call it before each command of the run that must follow the engine's.
-    fn collect_engine_commands(&mut self, now: Duration) {
+    fn collect_engine_commands(&mut self, now: Timestamp) {
         let (commands, wake) = self.engine.take_commands(now);
         wake.inspect(|time| _ = self.output.is_due(*time, now));
         for command in commands {
@@ -203,7 +205,7 @@ impl Run {
     }
 
     /// When to send a [`RunEvent::Tick`] if no other event comes first.
-    pub fn wake(&self) -> Option<Duration> {
+    pub fn wake(&self) -> Option<Timestamp> {
         self.output.wake
     }
 
@@ -229,7 +231,7 @@ impl Run {
         self.engine.counts()
     }
 
-    pub fn per_second(&self, now: Duration) -> f64 {
+    pub fn per_second(&self, now: Timestamp) -> f64 {
         self.engine.per_second(now)
     }
 }

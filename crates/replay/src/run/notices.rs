@@ -1,6 +1,6 @@
 //! Divides what the engine reports among the parts.
 
-use std::time::Duration;
+use jiff::Timestamp;
 
 use super::{Run, RunPhase};
 use crate::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
@@ -9,7 +9,7 @@ use crate::policy::Notice;
 use crate::settings::KeptReason;
 
 impl Run {
-    pub(super) fn handle_engine_event(&mut self, mut event: EngineEvent, now: Duration) {
+    pub(super) fn handle_engine_event(&mut self, mut event: EngineEvent, now: Timestamp) {
         if let EngineEvent::Read(message) = &mut event {
             let (parts, context) = self.split(now);
             let part = &mut parts[usize::from(message.label.part)];
@@ -25,14 +25,14 @@ impl Run {
         self.engine.handle(event, now);
     }
 
-    pub(super) fn apply_notices(&mut self, now: Duration) {
+    pub(super) fn apply_notices(&mut self, now: Timestamp) {
         self.update_counts();
         for notice in self.engine.take_notices() {
             self.apply_notice(notice, now);
         }
     }
 
-    fn apply_notice(&mut self, notice: PassNotice, now: Duration) {
+    fn apply_notice(&mut self, notice: PassNotice, now: Timestamp) {
         match notice {
             PassNotice::Began { first_count, since_last_pass } => {
                 self.passes += 1;
@@ -94,7 +94,7 @@ impl Run {
         }
     }
 
-    fn on_pass_ended(&mut self, end: &PassEnd, now: Duration) {
+    fn on_pass_ended(&mut self, end: &PassEnd, now: Timestamp) {
         for part in &mut self.parts {
             part.flow.abandoned += std::mem::take(&mut part.flow.unsettled);
             part.evidence.on_settled(part.replayed(), 0);

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::event::ReturnQuery;
 use super::state::{FinalCheck, PartState};
 use crate::engine::outcome::{Checkpoint, Counts, RunEnd};
@@ -14,17 +16,18 @@ use crate::policy::{
 use crate::recovery::adaptive::PacedMessage;
 use crate::selection::message_groups::GroupKey;
 use crate::settings::{ReplayControls, RunFence};
+use crate::time::TimestampExt;
 
 /// What is the same for all parts in one step.
 #[derive(Clone, Copy)]
 pub(super) struct RunContext<'a> {
-    pub(super) now: Duration,
+    pub(super) now: Timestamp,
     pub(super) controls: &'a ReplayControls,
     pub(super) pass: PassState,
     /// The unsettled messages of all parts.
     pub(super) unsettled: u64,
     /// The deadline counts from this time until the first message moves.
-    pub(super) began: Duration,
+    pub(super) began: Timestamp,
     pub(super) time_limit: Duration,
     pub(super) is_joint: bool,
 }
@@ -41,7 +44,7 @@ pub(super) struct PartFlow {
     /// Whether it was handed over during the current pass, which may hold its messages.
     pub(super) has_left_pass: bool,
     /// Since when its policies have limited a joint run.
-    pub(super) limited_since: Option<Duration>,
+    pub(super) limited_since: Option<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -55,7 +58,7 @@ pub struct Part {
     /// The time in which other parts have moved. It does not count towards its deadline.
     pub(super) excused: Duration,
     /// Since when it waits for its turn.
-    pub(super) handed_over: Option<Duration>,
+    pub(super) handed_over: Option<Timestamp>,
     /// Whether it has no more messages to move.
     pub(super) is_exhausted: bool,
     pub(super) end: Option<RunEnd>,
@@ -134,7 +137,7 @@ impl Part {
 
     pub(super) fn begin_run(&mut self, context: RunContext<'_>) {
         self.excused +=
-            self.handed_over.take().map_or(Duration::ZERO, |since| context.now.saturating_sub(since));
+            self.handed_over.take().map_or(Duration::ZERO, |since| context.now.elapsed_since(since));
         self.end = None;
         self.flow = PartFlow::default();
         self.evidence.forget_pending_sample();
@@ -146,7 +149,7 @@ impl Part {
     }
 
     /// Returns whether the sample permits more than the last one.
-    pub(super) fn on_sample(&mut self, sample: ConsumerSample, now: Duration) -> bool {
+    pub(super) fn on_sample(&mut self, sample: ConsumerSample, now: Timestamp) -> bool {
         let permits_more = self.evidence.on_sample(sample, now);
         if self.evidence.unfinished() == 0 {
             self.state.finished_by_cause.clone_from(&self.state.replayed_by_cause);
@@ -154,9 +157,9 @@ impl Part {
         permits_more
     }
 
-    pub(super) fn deadline(&self, context: RunContext<'_>) -> Duration {
+    pub(super) fn deadline(&self, context: RunContext<'_>) -> Timestamp {
         let started = self.state.checkpoint.as_ref().and_then(|checkpoint| checkpoint.started);
-        started.map_or(context.began, Duration::from_millis).saturating_add(context.time_limit + self.excused)
+        started.unwrap_or(context.began).plus(context.time_limit).plus(self.excused)
     }
 
     fn situation<'a>(&'a self, context: RunContext<'a>) -> Situation<'a> {
@@ -257,11 +260,11 @@ impl Part {
     }
 
     /// For the messages that have moved from `since` on. `None` before it has begun.
-    pub(super) fn to_return_query(&self, part: usize, since: Duration) -> Option<ReturnQuery> {
+    pub(super) fn to_return_query(&self, part: usize, since: Timestamp) -> Option<ReturnQuery> {
         let Checkpoint { fence, counts, .. } = self.state.checkpoint.as_ref()?;
         Some(ReturnQuery {
             part,
-            fence: RunFence { time: fence.time.max(crate::settings::millis(since)), ..*fence },
+            fence: RunFence::at(fence.count, fence.time.max(since)),
             moved: self.moved(),
             left_in_queue: fence.count.saturating_sub(self.moved() + counts.disappeared + counts.uncounted),
             sent: self.evidence.sent(),

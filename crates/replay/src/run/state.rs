@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::stage::ReplayStage;
 use crate::count::Count;
 use crate::engine::outcome::Checkpoint;
@@ -33,7 +35,7 @@ pub struct PartActivity {
     /// What the part waits for, as a clause.
     pub why: Option<String>,
     /// When that wait ends at the latest. `None` if a user ends it.
-    pub until: Option<Duration>,
+    pub until: Option<Timestamp>,
 }
 
 /// What has become of the moved messages.

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::event::{CountedReturns, RunCommand, RunObservation};
 use super::stage::ReplayStage;
 use super::state::PartActivity;
@@ -10,6 +12,7 @@ use crate::engine::outcome::{ReplayOutcome, RunEnd};
 use crate::engine::{Haste, PassPermit, PassScope, ReturnCount};
 use crate::policy::{Allowance, Notice, Permit, QueueRead, SurveyResult, Wait};
 use crate::settings::RunPace;
+use crate::time::TimestampExt;
 
 /// How long a copy that can expire may be unfinished before the run explains its wait.
 const MAX_SILENT_COPY: Duration = Duration::from_secs(10);
@@ -17,7 +20,7 @@ const MAX_SILENT_COPY: Duration = Duration::from_secs(10);
 /// A read between two passes.
 #[derive(Debug)]
 pub(super) struct PendingRead {
-    began: Duration,
+    began: Timestamp,
     /// Each part that it counts, with its finished messages by then.
     parts: Vec<(usize, u64)>,
     /// Whether it counts all returns of the run.
@@ -25,7 +28,7 @@ pub(super) struct PendingRead {
 }
 
 impl Run {
-    pub(super) fn advance_transfer(&mut self, now: Duration) {
+    pub(super) fn advance_transfer(&mut self, now: Timestamp) {
         // The end of a pass can permit the next step.
         loop {
             self.request_end();
@@ -69,7 +72,7 @@ impl Run {
         self.end_transfer(end);
     }
 
-    fn follow_policies(&mut self, now: Duration) {
+    fn follow_policies(&mut self, now: Timestamp) {
         let (permit, room) = self.ask_policies(now);
         let mut pass = self.to_pass_permit(&permit, room);
         match &permit {
@@ -89,7 +92,7 @@ impl Run {
     }
 
     /// The strictest permit, and the number of messages that each part may publish.
-    fn ask_policies(&mut self, now: Duration) -> (Permit, Vec<u64>) {
+    fn ask_policies(&mut self, now: Timestamp) -> (Permit, Vec<u64>) {
         let (parts, context) = self.split(now);
         let permits =
             Vec::from_iter(parts.iter_mut().map(|part| part.is_moving().then(|| part.permit(context))));
@@ -127,7 +130,7 @@ impl Run {
         }
     }
 
-    fn move_messages(&mut self, allowance: &Allowance, pass: &mut PassPermit, now: Duration) {
+    fn move_messages(&mut self, allowance: &Allowance, pass: &mut PassPermit, now: Timestamp) {
         let requested = self.controls.pace.clone();
         let pace = match allowance.per_second {
             Some(limit) => RunPace { per_second: requested.per_second.min(limit), ramp: None, ..requested },
@@ -145,7 +148,7 @@ impl Run {
         self.engine.advance(pass, now);
     }
 
-    fn wait(&mut self, wait: &Wait, pass: &mut PassPermit, now: Duration) {
+    fn wait(&mut self, wait: &Wait, pass: &mut PassPermit, now: Timestamp) {
         wait.until.into_iter().chain(wait.review).for_each(|time| _ = self.output.is_due(time, now));
         let is_idle = self.engine.pass_state().is_idle;
         if self.output.is_due(wait.releases_at, now) {
@@ -162,14 +165,18 @@ impl Run {
         }
     }
 
-    fn begin_read(&mut self, read: QueueRead, now: Duration) {
-        let since = if let QueueRead::Returns { since, .. } = read { since } else { Duration::ZERO };
+    fn begin_read(&mut self, read: QueueRead, now: Timestamp) {
+        let since = if let QueueRead::Returns { since, .. } = read { since } else { Timestamp::UNIX_EPOCH };
         let moving = self.parts.iter().enumerate().filter(|(_, part)| part.is_moving());
         let mut queries =
             Vec::from_iter(moving.filter_map(|(index, part)| part.to_return_query(index, since)));
         let finished =
             queries.iter().map(|query| (query.part, self.parts[query.part].evidence.finished().presumed));
-        self.read = Some(PendingRead { began: now, parts: finished.collect(), is_total: since.is_zero() });
+        self.read = Some(PendingRead {
+            began: now,
+            parts: finished.collect(),
+            is_total: since == Timestamp::UNIX_EPOCH,
+        });
         let command = match read {
             QueueRead::Returns { .. } => {
                 self.engine.on_locked();
@@ -184,7 +191,7 @@ impl Run {
         self.output.commands.push(command);
     }
 
-    pub(super) fn on_returns_counted(&mut self, counts: Option<Vec<CountedReturns>>, now: Duration) {
+    pub(super) fn on_returns_counted(&mut self, counts: Option<Vec<CountedReturns>>, now: Timestamp) {
         let Some(read) = self.read.take() else { return };
         let (parts, context) = self.split(now);
         for (position, &(index, finished)) in read.parts.iter().enumerate() {
@@ -203,7 +210,7 @@ impl Run {
         }
     }
 
-    pub(super) fn on_survey_ended(&mut self, survey: &SurveyResult, now: Duration) {
+    pub(super) fn on_survey_ended(&mut self, survey: &SurveyResult, now: Timestamp) {
         let Some(read) = self.read.take() else { return };
         if let Some((&(index, finished), returned)) = read.parts.first().zip(survey.returned.complete()) {
             self.parts[index].evidence.on_returns_counted(returned, finished);
@@ -212,7 +219,7 @@ impl Run {
         parts[0].on_survey_ended(survey, context);
     }
 
-    fn settle(&mut self, now: Duration) {
+    fn settle(&mut self, now: Timestamp) {
         let RunPhase::Settling(end) = &self.phase else { return };
         let end = end.clone();
         if !self.engine.pass_state().is_idle {
@@ -231,7 +238,7 @@ impl Run {
         }
     }
 
-    pub(super) fn disconnect(&mut self, end: RunEnd, now: Duration) {
+    pub(super) fn disconnect(&mut self, end: RunEnd, now: Timestamp) {
         self.phase = RunPhase::Disconnecting(end);
         self.read = None;
         self.collect_engine_commands(now);
@@ -239,7 +246,7 @@ impl Run {
     }
 
     /// A pause that the run has chosen is shown before a fault, and a fault before an ordinary wait.
-    fn show(&mut self, permit: &Permit, now: Duration) {
+    fn show(&mut self, permit: &Permit, now: Timestamp) {
         let activity = self.to_activity(permit, now);
         let rate = self.engine.per_second(now);
         let total = self.engine.counts().replayed;
@@ -254,15 +261,15 @@ impl Run {
     }
 
     /// A message whose copy can expire counts as moved only once it is finished, so the counts can stand still.
-    fn describe_kept_originals(&self, now: Duration) -> Option<String> {
+    fn describe_kept_originals(&self, now: Timestamp) -> Option<String> {
         let messages = self.parts[0].facts.words().messages;
         let oldest = self.engine.pass_state().oldest_unfinished_copy?;
-        (now >= oldest + MAX_SILENT_COPY).then(|| {
+        (now >= oldest.plus(MAX_SILENT_COPY)).then(|| {
             format!("waiting until the consumers have finished the sent {messages}, which count as moved only then")
         })
     }
 
-    fn to_activity(&self, permit: &Permit, now: Duration) -> PartActivity {
+    fn to_activity(&self, permit: &Permit, now: Timestamp) -> PartActivity {
         let wait = if let Permit::Wait(wait) = permit { Some(wait) } else { None };
         let pause = wait.filter(|wait| wait.is_pause);
         let obstacle =

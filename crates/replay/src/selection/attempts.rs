@@ -5,9 +5,11 @@
 
 use std::time::Duration;
 
-use crate::settings::millis;
+use jiff::Timestamp;
+
 use crate::settings::thresholds::EARLY_REPEATS;
 pub use crate::settings::thresholds::POISON_REPLAYS;
+use crate::time::TimestampExt;
 
 /// What recovery does with a message that its selection matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,7 +17,7 @@ pub enum MessageSchedule {
     /// It is replayed now.
     Due,
     /// It is replayed from this time on.
-    Later(u64),
+    Later(Timestamp),
     /// It is poison, and moves to the quarantine queue.
     Quarantine,
     /// It is poison, may crash consumers, may be too old, or has had its last replay.
@@ -30,11 +32,11 @@ pub struct AttemptRule<'a> {
     /// The minimum delay after the first attempt, after the second, and so on.
     pub delays: &'a [Duration],
     /// Set if early repeats are due. A last attempt is repeated only if it was at this time or later.
-    pub excused_since: Option<u64>,
+    pub excused_since: Option<Timestamp>,
     /// Whether consumers succeed with other messages.
     pub others_succeed: bool,
     /// The time of the count or the plan.
-    pub now: u64,
+    pub now: Timestamp,
 }
 
 /// What the headers of a message record.
@@ -47,7 +49,7 @@ pub struct MessageAttempts {
     /// The attempts that have failed with the current cause while other messages succeeded.
     pub repeats: u64,
     /// The time of the last replay, including one by a user.
-    pub replayed_at: Option<u64>,
+    pub replayed_at: Option<Timestamp>,
 }
 
 /// Decides the next replay of one message.
@@ -100,8 +102,8 @@ impl NextAttempt<'_> {
     }
 
     /// `None` after the last attempt. After a user's replay a message waits for the first delay.
-    fn end_of_delay(&self) -> Option<u64> {
+    fn end_of_delay(&self) -> Option<Timestamp> {
         let delay = self.rule.delays.get(usize::try_from(self.used().saturating_sub(1)).ok()?)?;
-        Some(self.past.replayed_at.map_or(0, |time| time.saturating_add(millis(*delay))))
+        Some(self.past.replayed_at.map_or(Timestamp::MIN, |time| time.plus(*delay)))
     }
 }

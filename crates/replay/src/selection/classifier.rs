@@ -2,8 +2,9 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
+use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use redrive_topology::names::MAX_NAME_BYTES;
 use redrive_topology::routes::unroutable::CurrentRoute;
 
@@ -30,7 +31,8 @@ use crate::selection::schedule::{
     GiveUpReason, MessageSchedule, MessageScheduler, RecoveryContext, recoveries,
 };
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence, millis};
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::time::{TimestampExt, from_epoch_seconds, to_epoch_millis};
 
 const TAKEN_OVER: &str = "some dead letters have failed elsewhere, and go to this pipeline's consumers: to return them instead, name their origin in to.queue";
 
@@ -55,7 +57,7 @@ pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
     let header = |name| message.properties.header(name);
     let moved_at = header(header::AT).and_then(read_integer);
     header(header::REQUEST).and_then(HeaderValue::as_text) == Some(request)
-        && moved_at.is_some_and(|moved_at| moved_at >= fence.time)
+        && moved_at.is_some_and(|moved_at| moved_at >= to_epoch_millis(fence.time))
 }
 
 /// Why a message is known to have arrived after the fence of the run `request`.
@@ -82,8 +84,8 @@ fn arrived_between(
     times.any(|second| (made.as_second() + 1..=start.as_second()).contains(&second.cast_signed()))
 }
 
-/// A clock in milliseconds since 1970. It is injected, because this module does no I/O.
-pub type TimeSource = Box<dyn Fn() -> u64 + Send>;
+/// A clock. It is injected, because this module does no I/O.
+pub type TimeSource = Box<dyn Fn() -> Timestamp + Send>;
 
 /// Messages that are not selected because a filter can't be applied to them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -216,13 +218,17 @@ impl ReplayClassifier {
     }
 
     /// Recovery's schedule for any message, including one that is not selected yet or not any more.
-    pub(crate) fn schedule(&self, message: &Message, now: u64) -> Result<MessageSchedule, GiveUpReason> {
+    pub(crate) fn schedule(
+        &self,
+        message: &Message,
+        now: Timestamp,
+    ) -> Result<MessageSchedule, GiveUpReason> {
         let failed = self.failure_context().frameworks.failure_time(message);
         let old_enough = self.selection.criteria().older_than.zip(failed);
-        let old_enough =
-            old_enough.map(|(age, failed)| failed.saturating_mul(1_000).saturating_add(millis(age) + 1));
+        let old_enough = old_enough
+            .map(|(age, failed)| from_epoch_seconds(failed).plus(age).plus(Duration::from_millis(1)));
         let time = old_enough.unwrap_or(now).max(now);
-        match (self.scheduler(time), self.selection.answer(message, RunFence { count: 0, time })) {
+        match (self.scheduler(time), self.selection.answer(message, RunFence::at(0, time))) {
             (Some(scheduler), SelectionAnswer::Yes) => Ok(match scheduler.schedule(message)? {
                 MessageSchedule::Due | MessageSchedule::Quarantine if time > now => {
                     MessageSchedule::Later(time)
@@ -250,7 +256,7 @@ impl ReplayClassifier {
     }
 
     /// `None` for a user's replay.
-    pub fn scheduler(&self, now: u64) -> Option<MessageScheduler<'_>> {
+    pub fn scheduler(&self, now: Timestamp) -> Option<MessageScheduler<'_>> {
         let criteria = self.selection.criteria();
         let frameworks = self.failure_context().frameworks;
         Some(MessageScheduler {
@@ -323,7 +329,7 @@ impl ReplayClassifier {
     /// Classifies a message of a FIFO queue, which the plan may not have seen. `planned` has the time of the plan.
     fn classify_in_group(&self, message: Message, scope: &GroupScope, planned: RunFence) -> MessageDecision {
         let is_covered = GroupKey::of(&message).is_some_and(|key| scope.groups.contains(&key))
-            && has_arrived_by(&message, planned.timestamp())
+            && has_arrived_by(&message, planned.time)
             && !self.selection.is_too_recent(&message, planned);
         let answer = self.selection.answer(&message, planned);
         if !is_covered || answer == SelectionAnswer::No {
@@ -544,7 +550,7 @@ impl ReplayClassifier {
         original: Message,
         edited: Option<Message>,
         outgoing: &Outgoing,
-        now: u64,
+        now: Timestamp,
     ) -> Result<AppliedEdit, MoveRefusal> {
         let changes = self.changing_edit().zip(edited).map(|(edit, edited)| {
             let published = Message::from(outgoing.clone());
@@ -557,7 +563,7 @@ impl ReplayClassifier {
     ///
     /// Replays leave a copy that is marked as superseded. An unedited copy in a separate queue needs no mark, so it is
     /// an ordinary dead letter once it is restored.
-    fn copy_original(&self, mut original: Message, now: u64) -> Result<Option<Outgoing>, MoveRefusal> {
+    fn copy_original(&self, mut original: Message, now: Timestamp) -> Result<Option<Outgoing>, MoveRefusal> {
         let Some((edit, queue)) = self.edit.as_ref().zip(self.originals_queue()) else { return Ok(None) };
         let identity = self.identify(&original);
         if edit.has_changes() || edit.uses_parking_lot {
@@ -607,7 +613,7 @@ impl MessageClassifier for ReplayClassifier {
             (None, _) => return self.apply_answer(self.selection.answer(&message, fence), message, fence),
             (Some(PlanScope::CutOff(made)), _)
                 if self.end_offsets.is_none()
-                    && arrived_between(&message, self.failure_context(), made, fence.timestamp()) =>
+                    && arrived_between(&message, self.failure_context(), made, fence.time) =>
             {
                 return MessageDecision::Leave(KeptReason::BehindFence);
             }
@@ -616,7 +622,7 @@ impl MessageClassifier for ReplayClassifier {
             }
         };
         // The stored time lacks its fraction of a second, in which a message may have become due.
-        self.apply_answer(answer, message, RunFence::at(fence.count, made + SignedDuration::from_secs(1)))
+        self.apply_answer(answer, message, RunFence::at(fence.count, made.plus(Duration::from_secs(1))))
     }
 }
 
@@ -632,7 +638,7 @@ mod tests {
     use crate::selection::schedule::RecoverySchedule;
     use crate::settings::FailureHandling;
 
-    const FENCE: RunFence = RunFence { count: 5, time: 500_500 };
+    const FENCE: RunFence = RunFence { count: 5, time: Timestamp::constant(500, 500_000_000) };
     const FIRST: u64 = 1_800_000_000;
     const WIRE: Wire = Wire { frame_max: 131_072, max_body: Some(100) };
 
@@ -648,7 +654,7 @@ mod tests {
             replay_limit_queue: limit_queue.map(str::to_owned),
         };
         let selection = CompiledSelection::new(criteria, false).unwrap();
-        ReplayClassifier::new(selection, target, rewriting, WIRE, Box::new(|| 777_000))
+        ReplayClassifier::new(selection, target, rewriting, WIRE, Box::new(|| Timestamp::constant(777, 0)))
     }
 
     fn with(headers: impl IntoIterator<Item = (&'static str, HeaderValue)>) -> Message {
@@ -746,7 +752,10 @@ mod tests {
         let recovery = RecoverySchedule { delays: Vec::new(), others_succeed: true, has_quarantine: false };
         let automatic =
             classifier(queue(), Criteria { recovery: Some(recovery), ..Criteria::default() }, None);
-        assert_eq!(automatic.scheduler(0).unwrap().schedule(&original), Ok(MessageSchedule::Excluded));
+        assert_eq!(
+            automatic.scheduler(Timestamp::UNIX_EPOCH).unwrap().schedule(&original),
+            Ok(MessageSchedule::Excluded)
+        );
         let listed = Criteria { fingerprints: vec![Fingerprint::of(&original)], ..Criteria::default() };
         assert_eq!(decide(queue(), listed, false), MessageDecision::Leave(KeptReason::Superseded));
         assert_eq!(decide(ReplayTarget::Discard, Criteria::default(), false), MessageDecision::Discard);

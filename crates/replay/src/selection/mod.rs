@@ -40,6 +40,7 @@ use crate::message::fingerprint::Fingerprint;
 use crate::message::{HeaderValue, Message};
 use crate::payload::Payload;
 use crate::settings::RunFence;
+use crate::time::TimestampExt;
 use crate::words::BrokerWords;
 
 /// The criteria of a selection. Empty fields and `None` match every message.
@@ -440,7 +441,7 @@ impl CompiledSelection {
 
 /// A failure time after the fence, from another clock, gives an age of zero.
 fn age(failed: Timestamp, fence: RunFence) -> Duration {
-    Duration::try_from(fence.timestamp().duration_since(failed)).unwrap_or_default()
+    fence.time.elapsed_since(failed)
 }
 
 /// `None` if values are wanted and the message has none.
@@ -453,8 +454,9 @@ fn any_of<'a>(wanted: &BTreeSet<String>, read: impl FnOnce() -> Option<&'a Strin
 mod tests {
     use super::*;
     use crate::message::{HeaderTable, Properties};
+    use crate::time::to_epoch_seconds;
 
-    const FENCE: RunFence = RunFence { count: 10, time: 1_000_000_000 };
+    const FENCE: RunFence = RunFence { count: 10, time: Timestamp::constant(1_000_000, 0) };
 
     fn answer(change: impl FnOnce(&mut Criteria), message: &Message) -> SelectionAnswer {
         let mut criteria = Criteria::default();
@@ -472,7 +474,7 @@ mod tests {
             ("reason".to_owned(), HeaderValue::from("rejected")),
             ("exchange".to_owned(), HeaderValue::from("shop")),
             ("routing-keys".to_owned(), HeaderValue::Array(vec![HeaderValue::from(key)])),
-            ("time".to_owned(), HeaderValue::Timestamp(FENCE.time / 1_000 - seconds_before_fence)),
+            ("time".to_owned(), HeaderValue::Timestamp(to_epoch_seconds(FENCE.time) - seconds_before_fence)),
         ]);
         let headers = HeaderTable::from([
             ("x-death".to_owned(), HeaderValue::Array(vec![HeaderValue::Table(entry)])),

@@ -5,10 +5,12 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use crate::dead_letter::rewrite::header;
 use crate::message::Message;
 use crate::message::header_types::read_integer;
-use crate::settings::millis;
+use crate::time::TimestampExt;
 
 const MAX_REPEATS: u64 = 10;
 const REPEATS_WITHOUT_PAUSE: u64 = 3;
@@ -20,23 +22,27 @@ pub(super) fn count(message: &Message) -> u64 {
     message.properties.header(header::ROLLOUT_REPEATS).and_then(read_integer).unwrap_or_default()
 }
 
-/// Whether a message with this many `repeats` gets another one. The times are milliseconds since 1970.
-pub(super) fn is_due(repeats: u64, last_replay: u64, rollout_end: u64) -> bool {
+/// Whether a message with this many `repeats` gets another one.
+pub(super) fn is_due(repeats: u64, last_replay: Timestamp, rollout_end: Timestamp) -> bool {
     let pause = match repeats.checked_sub(REPEATS_WITHOUT_PAUSE) {
         _ if repeats >= MAX_REPEATS => return false,
-        Some(doublings) => millis(FIRST_PAUSE) << doublings,
-        None => 0,
+        Some(doublings) => FIRST_PAUSE * (1_u32 << doublings),
+        None => Duration::ZERO,
     };
-    rollout_end.checked_sub(last_replay).is_some_and(|idle| (pause..=millis(MAX_IDLE_TIME)).contains(&idle))
+    (last_replay.plus(pause)..=last_replay.plus(MAX_IDLE_TIME)).contains(&rollout_end)
 }
 
 #[cfg(test)]
 mod tests {
     use rstest::rstest;
 
-    use super::*;
+    use crate::time::from_epoch_millis;
 
     const DAY: u64 = 86_400_000;
+
+    fn is_due(repeats: u64, last_replay: u64, rollout_end: u64) -> bool {
+        super::is_due(repeats, from_epoch_millis(last_replay), from_epoch_millis(rollout_end))
+    }
 
     #[rstest]
     #[case(1, 7)]

@@ -1,10 +1,10 @@
 //! When recovery replays one message. That depends only on the message's headers, so it needs no other storage.
-//!
-//! Times are milliseconds since 1970.
 
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
+
+use jiff::Timestamp;
 
 use super::attempts::{AttemptRule, MessageAttempts, NextAttempt};
 pub use super::attempts::{MessageSchedule, POISON_REPLAYS};
@@ -17,6 +17,7 @@ use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
 use crate::message::{HeaderValue, Message};
 pub use crate::settings::thresholds::MAX_AGE;
+use crate::time::{from_epoch_millis, to_epoch_seconds};
 
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +38,7 @@ pub struct RecoveryScope {
     /// Messages that exceeded the delivery limit. That suggests crashed consumers, unless the limit counts retries.
     pub includes_delivery_limit: bool,
     /// Early repeats. A last attempt is repeated only if it was at this time or later.
-    pub excused_since: Option<u64>,
+    pub excused_since: Option<Timestamp>,
     /// The other messages of a cause whose tests fail.
     pub searches_all: bool,
     /// The successes just before the replay. They permit its first early repeats.
@@ -54,12 +55,12 @@ pub struct RecoveryContext {
     /// Whether an earlier replay has overloaded the dependency.
     pub follows_overload: bool,
     /// The end of a rollout that recovery has not tested yet.
-    pub after_rollout: Option<u64>,
+    pub after_rollout: Option<Timestamp>,
     /// The undated messages that were in the DLQ before recovery watched it, if they are known. All others are new.
     pub old_undated: Option<Arc<HashSet<Fingerprint>>>,
     /// When the queue's ledger began. Earlier records may have been replayed by other means. Without a time, recovery
     /// takes no record.
-    pub ledger_start: Option<jiff::Timestamp>,
+    pub ledger_start: Option<Timestamp>,
 }
 
 /// Why recovery does not replay a message any more.
@@ -85,7 +86,7 @@ pub struct MessageScheduler<'a> {
     pub criteria: &'a Criteria,
     pub frameworks: &'a FrameworkTable,
     pub context: &'a RecoveryContext,
-    pub now: u64,
+    pub now: Timestamp,
 }
 
 impl MessageScheduler<'_> {
@@ -143,7 +144,7 @@ impl MessageScheduler<'_> {
             is_undated(message, self.frameworks) && !old.contains(&Fingerprint::of(message))
         };
         match self.frameworks.failure_time(message) {
-            Some(failed) if (self.now / 1_000).saturating_sub(failed) <= MAX_AGE.as_secs() => Ok(()),
+            Some(failed) if to_epoch_seconds(self.now).saturating_sub(failed) <= MAX_AGE.as_secs() => Ok(()),
             _ if self.context.old_undated.as_deref().is_some_and(is_new) => Ok(()),
             Some(_) => Err(GiveUpReason::TooOld),
             None if self.criteria.recovery_scope.includes_unknown_age => Ok(()),
@@ -214,6 +215,6 @@ fn attempts(message: &Message, context: FailureContext<'_>) -> MessageAttempts {
         recoveries: recoveries(message),
         excused: property(header::EXCUSED).and_then(read_integer).unwrap_or_default(),
         repeats: same_cause.and_then(|(_, count)| count.parse().ok()).unwrap_or_default(),
-        replayed_at: property(header::AT).and_then(read_integer),
+        replayed_at: property(header::AT).and_then(read_integer).map(from_epoch_millis),
     }
 }

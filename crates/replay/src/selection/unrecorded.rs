@@ -17,8 +17,7 @@ pub fn earliest_failure(message: &Message) -> Option<u64> {
 impl Criteria {
     /// Why the selection leaves out a message that has only its time of sending. Continues "because".
     pub fn explain_unrecorded_time(&self, fence: RunFence) -> String {
-        let before_fence =
-            |age: Duration| fence.timestamp().as_second().saturating_sub_unsigned(age.as_secs());
+        let before_fence = |age: Duration| fence.time.as_second().saturating_sub_unsigned(age.as_secs());
         let start = self.newer_than.map(before_fence).max(self.failed_after.map(Timestamp::as_second));
         let end = self
             .older_than
@@ -80,6 +79,7 @@ mod tests {
 
     use super::*;
     use crate::sqs::format::{Arn, ReceivedMessage};
+    use crate::time::to_epoch_millis;
 
     #[rstest]
     #[case(None, Some(90), Some(true))]
@@ -92,10 +92,10 @@ mod tests {
         #[case] newer: Option<u64>,
         #[case] wanted: Option<bool>,
     ) {
-        let fence = RunFence { count: 0, time: 1_800_000_000_000 };
+        let fence = RunFence { count: 0, time: Timestamp::constant(1_800_000_000, 0) };
         let arn = |queue| format!("arn:aws:sqs:eu-west-1:111122223333:{queue}");
         let received = ReceivedMessage {
-            sent_at: Some(fence.time - 60_000),
+            sent_at: Some(to_epoch_millis(fence.time) - 60_000),
             source_arn: Some(arn("orders")),
             ..ReceivedMessage::default()
         };

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 
 use self::edit_failure::EditFailure;
 use crate::message::Outgoing;
+use crate::time::TimestampExt;
 
 /// Where messages move to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,6 +96,16 @@ pub struct RunPace {
     pub ramp: Option<RunRamp>,
     /// The maximum number of messages in flight. A crash duplicates at most this many.
     pub window: u32,
+}
+
+impl RunPace {
+    /// The messages per second that the ramp allows this long after its start.
+    pub(crate) fn per_second_after(&self, elapsed: Duration) -> f64 {
+        let full = f64::from(self.per_second);
+        let Some(ramp) = &self.ramp else { return full };
+        let steps = i32::try_from(elapsed.as_nanos() / ramp.every.as_nanos().max(1)).unwrap_or(i32::MAX);
+        (f64::from(ramp.from) * f64::from(ramp.factor).powi(steps)).min(full)
+    }
 }
 
 /// A slow start.
@@ -199,27 +210,15 @@ impl Default for ReadResources {
 pub struct RunFence {
     /// Messages ready at the start, by a passive declaration.
     pub count: u64,
-    /// The time of that count, in milliseconds since 1970.
-    pub time: u64,
+    /// The time of that count.
+    pub time: Timestamp,
 }
 
 impl RunFence {
+    /// Rounds the time down like that in a replay's headers, so that no later move seems to precede the fence.
     pub fn at(count: u64, time: Timestamp) -> Self {
-        Self { count, time: to_epoch_millis(time) }
+        Self { count, time: time.to_whole_millis() }
     }
-
-    pub fn timestamp(self) -> Timestamp {
-        from_epoch_millis(self.time)
-    }
-}
-
-/// Converts a time for the released types, which count milliseconds since 1970.
-pub fn to_epoch_millis(time: Timestamp) -> u64 {
-    time.as_millisecond().max(0).unsigned_abs()
-}
-
-pub fn from_epoch_millis(millis: u64) -> Timestamp {
-    Timestamp::UNIX_EPOCH.checked_add(Duration::from_millis(millis)).unwrap_or(Timestamp::MAX)
 }
 
 /// The classifier's decision for a message.
@@ -282,9 +281,4 @@ pub struct ReplayControls {
     pub pause: Option<String>,
     /// End the run permanently.
     pub cancel: bool,
-}
-
-/// Converts a duration to milliseconds, the unit of a fence's time.
-pub fn millis(span: Duration) -> u64 {
-    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }

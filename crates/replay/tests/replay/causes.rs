@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::cause::{Cause, CauseVariant};
 use redrive_replay::dead_letter::failure::FailureContext;
@@ -188,8 +189,11 @@ fn real_errors_of_four_languages_form_about_one_group_for_each_cause() {
 #[test]
 fn largest_cause_is_found_when_causes_exceed_the_counter_limit() {
     let queues = PipelineQueues::default();
-    let mut statistics =
-        MessageStatistics::for_queue(FailureContext::built_in(&queues), &["tenant".to_owned()], 0);
+    let mut statistics = MessageStatistics::for_queue(
+        FailureContext::built_in(&queues),
+        &["tenant".to_owned()],
+        Timestamp::UNIX_EPOCH,
+    );
     for number in 0..9_000 {
         let headers = match number % 3 {
             0 => json!({"x-error-type": "Large", "tenant": if number % 300 == 150 { "b" } else { "a" }}),

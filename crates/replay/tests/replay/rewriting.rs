@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
 use proptest::prelude::*;
 use redrive_replay::dead_letter::origin;
 use redrive_replay::dead_letter::rewrite::{
@@ -21,7 +22,7 @@ const RETRY_COUNTERS: [&str; 7] = [
     "NServiceBus.FLRetries",
 ];
 
-const NOW: u64 = 1_764_460_800_123;
+const NOW: Timestamp = Timestamp::constant(1_764_460_800, 123_456_789);
 const WIRE: Wire = Wire { frame_max: 131_072, max_body: None };
 const TO: PublishAddress<'static> = PublishAddress { exchange: "", routing_key: "orders.queue" };
 

@@ -16,7 +16,7 @@ use crate::controller::recovery::count::CountedDeadLetters;
 use crate::controller::recovery::sampling::PipelineSample;
 use crate::controller::recovery::state::PipelineRecovery;
 
-const NOW: u64 = 1_800_000_000_000;
+const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
 const TIME: &str = "2027-01-15T08:00:00Z";
 const NAME: &str = "orders-recovery-20270115-080000";
 
@@ -49,8 +49,11 @@ fn after_count(
     state.timing = RecoveryTiming::default();
     let given_up = [(GiveUpReason::UnknownAge, count.given_up)].into();
     let census = DeadLetterCensus { count, given_up, ..DeadLetterCensus::default() };
-    state.on_count(Ok(CountedDeadLetters { census, ..CountedDeadLetters::default() }), NOW - 10_000);
-    for (time, count) in [(NOW - 10_000, 0), (NOW, 50)] {
+    state.on_count(
+        Ok(CountedDeadLetters { census, ..CountedDeadLetters::default() }),
+        NOW - Duration::from_secs(10),
+    );
+    for (time, count) in [(NOW - Duration::from_secs(10), 0), (NOW, 50)] {
         let counters =
             TrafficSample { time, delivered: count, acknowledged: count, held: 0, dead_letters: 9 };
         state.on_sample(Ok(Some(PipelineSample { counters, published_per_second, retrying: None })), time);
@@ -240,13 +243,16 @@ fn slow_read_is_repeated_later_without_a_budget() {
     let mut timing = RecoveryTiming::default();
     timing.restart(true, NOW);
     timing.on_count(SEVEN_DUE, Duration::from_secs(4), NOW);
-    for time in [NOW - 10_000, NOW] {
+    for time in [NOW - Duration::from_secs(10), NOW] {
         traffic.add(TrafficSample { time, dead_letters: 9, ..TrafficSample::default() });
     }
     timing.observe(&traffic);
-    for (has_budget, pause) in [(false, 200_000), (true, 10_000)] {
+    for (has_budget, pause) in [(false, 200), (true, 10)] {
         timing.set_budget(has_budget);
-        assert_eq!(timing.decide(Duration::from_secs(300), NOW), RecoveryAction::Wait(NOW + pause));
+        assert_eq!(
+            timing.decide(Duration::from_secs(300), NOW),
+            RecoveryAction::Wait(NOW + Duration::from_secs(pause))
+        );
     }
 }
 
@@ -283,12 +289,12 @@ fn breaker_is_kept_closed_only_by_a_lasting_block(
 }
 
 #[rstest]
-#[case::current(9, NOW + 1, Some(0))]
-#[case::new_dead_letter(8, NOW + 1, None)]
+#[case::current(9, NOW + Duration::from_millis(1), Some(0))]
+#[case::new_dead_letter(8, NOW + Duration::from_millis(1), None)]
 #[case::delay_has_passed(9, NOW, None)]
 fn due_is_absent_if_the_count_is_outdated(
     #[case] depth: u64,
-    #[case] next_due: u64,
+    #[case] next_due: Timestamp,
     #[case] expected: Option<i64>,
 ) {
     let pipeline = pipeline(&json!({}));

@@ -8,7 +8,6 @@ use redrive_replay::dead_letter::rewrite::as_test;
 use redrive_replay::engine::{CommandNumber, DeliveredMessage, EngineEvent, MessageLabel, Tag};
 use redrive_replay::results::returns::SentMessage;
 use redrive_replay::run::RunEvent;
-use redrive_replay::settings::millis;
 
 use super::{Driver, FinishedTask};
 use crate::brokers::interface::{Published, ScanError};
@@ -124,7 +123,7 @@ impl Driver<'_> {
             let replay_id = content.replay_id.as_deref();
             return moved.record_sent(&SentMessage { publish: content.publish, id, replay_id, body: key });
         }
-        let time = millis(self.clock.now());
+        let time = self.clock.now();
         moved.record(key, time, &returns.criteria);
         content.body_key.inspect(|body| moved.record_body(*body, time));
     }
@@ -137,7 +136,7 @@ impl Driver<'_> {
 
     pub(super) fn record(&mut self, number: CommandNumber, tags: Vec<Tag>) {
         let Some(journal) = self.journal else { return };
-        let time = millis(self.clock.now());
+        let time = self.clock.now();
         // The contents stay, because a failed record is repeated.
         let entry = |content: &MessageContent| MovedMessage {
             message: content.original.clone(),

@@ -301,6 +301,6 @@ impl<'a> Driver<'a> {
 
     fn report(&mut self) {
         self.last_report = Some(Instant::now());
-        self.host.report(&self.run, self.clock.now());
+        self.host.report(&self.run);
     }
 }

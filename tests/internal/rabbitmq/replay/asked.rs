@@ -1,7 +1,6 @@
 //! Replay requests that use the production classifier, and messages of every kind.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
+use jiff::Timestamp;
 use lapin::options::BasicPublishOptions;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
@@ -51,7 +50,13 @@ impl Asked {
     pub(crate) fn classifier(&self) -> ReplayClassifier {
         let selection = CompiledSelection::new(self.criteria.clone(), true).unwrap();
         let wire = Wire { frame_max: 131_072, max_body: None };
-        ReplayClassifier::new(selection, self.target.clone(), self.rewriting.clone(), wire, Box::new(now))
+        ReplayClassifier::new(
+            selection,
+            self.target.clone(),
+            self.rewriting.clone(),
+            wire,
+            Box::new(Timestamp::now),
+        )
     }
 
     /// Starts the replay with guards that never trip, even for unroutable messages.
@@ -64,11 +69,6 @@ impl Asked {
     pub(crate) fn go_as(self, start: Start, vhost: &Vhost) -> Worker {
         start.go_by(vhost, self.classifier(), self.target)
     }
-}
-
-fn now() -> u64 {
-    let since: Duration = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    u64::try_from(since.as_millis()).unwrap()
 }
 
 /// Publishes a message and asserts that it is routed.

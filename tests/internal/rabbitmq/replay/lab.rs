@@ -77,7 +77,7 @@ impl MessageClassifier for ByNumber {
         headers.insert(header::ID.to_owned(), HeaderValue::from(id.as_str()));
         headers.insert(header::REQUEST.to_owned(), HeaderValue::from(REQUEST));
         let now = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
-        headers.insert(header::AT.to_owned(), HeaderValue::I64(now.max(fence.time.cast_signed())));
+        headers.insert(header::AT.to_owned(), HeaderValue::I64(now.max(fence.time.as_millisecond())));
         properties.headers = Some(headers);
         let (exchange, routing_key) = self.to.clone();
         let message = Box::new(Outgoing {
@@ -269,7 +269,7 @@ impl Start {
             PartState { checkpoint: self.memory.last(), ..PartState::default() },
         );
         let options = EngineOptions { extent, planned, ..EngineOptions::default() };
-        let run = Run::new(vec![part], options, self.limits, self.controls, clock::since_epoch());
+        let run = Run::new(vec![part], options, self.limits, self.controls, clock::now());
         let transfer = RunTransfer {
             parts: vec![TransferPart::new(
                 transfer,

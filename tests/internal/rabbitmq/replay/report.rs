@@ -1,7 +1,5 @@
 //! The host of a run that observes only its queue and its target.
 
-use std::time::Duration;
-
 use futures::future::BoxFuture;
 use redrive_replay::count::Count;
 use redrive_replay::engine::outcome::Counts;
@@ -36,7 +34,7 @@ impl RunReport {
 }
 
 impl RunHost for watch::Sender<RunReport> {
-    fn report(&self, run: &Run, _: Duration) {
+    fn report(&self, run: &Run) {
         let activity = run.parts()[0].state().activity.clone();
         self.send_replace(RunReport { activity, fence: run.fence(), counts: run.counts().clone() });
     }

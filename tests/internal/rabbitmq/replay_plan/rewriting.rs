@@ -1,5 +1,6 @@
 //! Rewritten messages on real brokers: they arrive as they were published.
 
+use jiff::Timestamp;
 use lapin::options::BasicPublishOptions;
 use lapin::{BasicProperties, Confirmation};
 use redrive_replay::dead_letter::origin;
@@ -29,7 +30,7 @@ fn rewriting() -> Rewriting {
 fn rewritten(message: Message, to: &str) -> Outgoing {
     let to = PublishAddress { exchange: "", routing_key: to };
     let wire = Wire { frame_max: 131_072, max_body: None };
-    rewrite(message, to, Purpose::Replay, &rewriting(), wire, 1_764_460_800_000).unwrap()
+    rewrite(message, to, Purpose::Replay, &rewriting(), wire, Timestamp::constant(1_764_460_800, 0)).unwrap()
 }
 
 async fn publish(v: &Vhost, queue: &str, properties: BasicProperties, body: &[u8]) {

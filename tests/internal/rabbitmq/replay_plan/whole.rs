@@ -1,7 +1,8 @@
 //! Complete replay plans for real dead letters.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
+use jiff::Timestamp;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
@@ -25,11 +26,6 @@ use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
 use crate::internal_tests::replay_golden::plan_of;
 
-fn now() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    u64::try_from(since.as_millis()).unwrap()
-}
-
 fn from_shop() -> ReplayTarget {
     ReplayTarget::Origin { exchanges: vec!["shop".into()] }
 }
@@ -51,7 +47,7 @@ fn classifier(criteria: Criteria, target: &ReplayTarget, keep_expiration: bool) 
         target.clone(),
         rewriting,
         wire,
-        Box::new(now),
+        Box::new(Timestamp::now),
     )
 }
 
@@ -65,7 +61,7 @@ async fn plan_to(
     target: &ReplayTarget,
     keep_expiration: bool,
 ) -> PlannedReplay {
-    let fence = RunFence { count: u64::from(v.ready("dlq").await), time: now() + 1_000 };
+    let fence = RunFence::at(u64::from(v.ready("dlq").await), Timestamp::now() + Duration::from_secs(1));
     let mut counter =
         SelectionCounter::new(classifier(criteria, target, keep_expiration), fence, &["x-tenant-id".into()]);
     examine(v, "dlq", 1_000, |message| counter.add(message)).await.unwrap();

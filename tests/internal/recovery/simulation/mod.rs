@@ -16,6 +16,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::join_all;
+use redrive_replay::time::to_epoch_millis;
 
 use self::dependency::Dependency;
 use self::operator::Operator;
@@ -54,7 +55,7 @@ impl Scenario {
 
     async fn simulate(&self, seed: u64) -> Outcome {
         // Plans and headers round to seconds, so each run starts at the same fraction of one.
-        tokio::time::sleep(Duration::from_millis(1_333 - clock::epoch_millis() % 1_000)).await;
+        tokio::time::sleep(Duration::from_millis(1_333 - to_epoch_millis(clock::now()) % 1_000)).await;
         let dependency = Arc::new(Mutex::new(Dependency::default()));
         let start = |number| Service::start(self, dependency.clone(), 100 * seed + number as u64);
         let services = Vec::from_iter((0..self.pipelines).map(start));

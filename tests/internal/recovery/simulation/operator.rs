@@ -20,7 +20,7 @@ use crate::controller::recovery::decision::RecoveryStep;
 use crate::controller::recovery::sampling::PipelineSampler;
 use crate::controller::recovery::state::PipelineRecovery;
 use crate::internal_tests::harness::{TestReplay, to_spec};
-use crate::replay_worker::clock::{self, epoch_millis};
+use crate::replay_worker::clock;
 use crate::resources::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline, Time};
 
 /// The time for a plan and the start of a Job.
@@ -56,7 +56,7 @@ impl Operator {
     pub(super) fn new(service: Arc<Service>) -> Self {
         let pipeline = service.scenario.to_pipeline();
         Self {
-            state: PipelineRecovery::new(&pipeline, &[], epoch_millis()),
+            state: PipelineRecovery::new(&pipeline, &[], clock::now()),
             service,
             pipeline,
             sampler: PipelineSampler::default(),
@@ -90,7 +90,7 @@ impl Operator {
     /// Returns the time until the next pass.
     async fn pass(&mut self) -> Duration {
         self.copy_progress();
-        let now = epoch_millis();
+        let now = clock::now();
         self.state.on_sample(self.sampler.sample(&self.pipeline, DLQ, &self.service.broker).await, now);
         let replays = Vec::from_iter(self.last_replay.iter().chain(&self.discard));
         self.state.notice_changes(&self.pipeline, &replays, now);
@@ -130,22 +130,22 @@ impl Operator {
     }
 
     async fn count(&mut self) {
-        let Some(mut request) = self.state.begin_count(epoch_millis()) else { return };
+        let Some(mut request) = self.state.begin_count(clock::now()) else { return };
         request.withheld = self.withheld.clone();
         let read = async {
             let dlq =
                 self.service.broker.open("", DLQ, OpenOptions::new("count", Default::default())).await?;
             count(&self.pipeline, &*dlq, request, &CancellationToken::new()).await
         };
-        self.state.on_count(read.await, epoch_millis());
+        self.state.on_count(read.await, clock::now());
         self.log.counts += 1;
     }
 
     async fn create(&mut self, mut replay: DlqReplay) {
         if std::mem::take(&mut self.fails_creation) {
-            return self.state.on_failed_creation(&"timeout", false, epoch_millis());
+            return self.state.on_failed_creation(&"timeout", false, clock::now());
         }
-        self.state.on_created(replay.name_any(), epoch_millis());
+        self.state.on_created(replay.name_any(), clock::now());
         replay.metadata.uid = Some(self.log.replays.to_string());
         let mut planned = self.plan(&replay).await;
         planned.retry_queues = self.pipeline.retry_queues_of(&replay.spec);
@@ -205,7 +205,7 @@ impl Operator {
                 sleep(Duration::from_secs(seconds)).await;
                 self.log.stale_statuses += u64::from(self.is_status_stale());
                 self.state =
-                    PipelineRecovery::new(&self.pipeline, &Vec::from_iter(&self.last_replay), epoch_millis());
+                    PipelineRecovery::new(&self.pipeline, &Vec::from_iter(&self.last_replay), clock::now());
             }
             Event::BrokerStops(seconds) => {
                 service.broker.set_down(true);

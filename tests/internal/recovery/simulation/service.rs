@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use redrive_replay::message::{HeaderValue, Message, Outgoing};
-use redrive_replay::settings::millis;
+use redrive_replay::time::{millis, to_epoch_seconds};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, interval, sleep};
 
@@ -275,7 +275,7 @@ impl Service {
             headers.insert("x-error-type".to_owned(), if is_invalid { "Invalid" } else { "Timeout" }.into());
         }
         if self.copies_to_dlq() && self.scenario.framework != Framework::Undated {
-            headers.insert("x-error-time".to_owned(), HeaderValue::Timestamp(clock::epoch_millis() / 1_000));
+            headers.insert("x-error-time".to_owned(), HeaderValue::Timestamp(to_epoch_seconds(clock::now())));
         }
         message.properties.headers.take_if(|_| self.scenario.framework == Framework::DropsHeaders);
         message

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use jiff::Timestamp;
+
 use super::*;
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
 use crate::engine::{
@@ -101,7 +103,7 @@ fn start_engine() -> Run {
     let evidence =
         Evidence::new(ConsumerProgress::new(sample(QueuePosition::empty()), FailureTime::default()));
     let part = Part::new(facts, evidence, PartState::default());
-    Run::new(vec![part], EngineOptions::default(), limits, controls, Duration::ZERO)
+    Run::new(vec![part], EngineOptions::default(), limits, controls, Timestamp::UNIX_EPOCH)
 }
 
 fn with_ttl(seconds: u64) -> Replay {
@@ -140,7 +142,7 @@ impl Workload {
             let stops = self.hands_over && run.taken.contains(&(DEAD_LETTERS / 2));
             let mut events = vec![if stops { RunEvent::Stop } else { RunEvent::Tick }];
             while !events.is_empty() {
-                let commands = run.engine.step(events, run.now);
+                let commands = run.engine.step(events, Timestamp::UNIX_EPOCH + run.now);
                 events = commands.into_iter().flat_map(|command| run.execute(command)).collect();
             }
         }

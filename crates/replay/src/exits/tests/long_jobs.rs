@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use super::*;
 use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition};
+use crate::time::from_epoch_seconds;
 
 const SECONDS: u64 = 600;
 
@@ -74,7 +75,7 @@ fn feed(load: Workload) -> Option<u64> {
     for second in 0..SECONDS {
         let now = Duration::from_secs(second);
         queue.advance(load, second);
-        progress.record(moved, &sample(queue.position.clone()), now);
+        progress.record(moved, &sample(queue.position.clone()), from_epoch_seconds(second));
         if second.is_multiple_of(2) {
             monitor.replace_vhost(replay().reporting("work", queue.statistics.clone()).vhost(), now);
         }

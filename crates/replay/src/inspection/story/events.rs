@@ -10,7 +10,7 @@ use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, Un
 use crate::dead_letter::kept::{KeptFor, KeptOperation};
 use crate::keys::NewerRecord;
 use crate::message::fingerprint::Fingerprint;
-use crate::settings::{from_epoch_millis, to_epoch_millis};
+use crate::time::{from_epoch_millis, to_epoch_millis};
 
 pub(super) struct MessageEvidence<'a> {
     pub(super) copies: Vec<&'a MessageCopy>,

@@ -13,7 +13,7 @@ use crate::capabilities::Capabilities;
 use crate::keys::NewerRecord;
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
-use crate::settings::to_epoch_millis;
+use crate::time::to_epoch_millis;
 
 /// A search with more matching copies and audit records is not about one message.
 pub const MAX_MATCHES: usize = 100;

@@ -1,3 +1,4 @@
+use jiff::Timestamp;
 use proptest::prelude::*;
 use rstest::rstest;
 
@@ -18,6 +19,7 @@ use crate::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnC
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::expression::Expression;
 use crate::settings::{FailureHandling, Rewriting, RunFence};
+use crate::time::from_epoch_millis;
 
 mod last_writer;
 
@@ -68,8 +70,15 @@ fn replay(message: Message, on_failure: FailureHandling) -> Option<NewRecord> {
     };
     let to = PublishAddress { exchange: "", routing_key: "orders" };
     let wire = Wire { frame_max: 0, max_body: Some(1_000) };
-    let outgoing =
-        rewrite(message, to, Purpose::Replay, &rewriting, wire, REPLAYED_AT.cast_unsigned()).ok()?;
+    let outgoing = rewrite(
+        message,
+        to,
+        Purpose::Replay,
+        &rewriting,
+        wire,
+        from_epoch_millis(REPLAYED_AT.cast_unsigned()),
+    )
+    .ok()?;
     Some(NewRecord::from_parts(outgoing.origin, outgoing.properties, outgoing.body))
 }
 
@@ -223,7 +232,7 @@ fn suggested_row_gives_a_replay_its_partition(#[case] text: &str, #[case] wanted
     let frameworks = &FrameworkTable::with_row(suggestion.row().clone());
     let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
     assert_eq!(context.return_queue(&message).as_deref(), Some("orders"));
-    ConsumerPreparation { context, keep_expiration: false, now: 0 }.prepare(&mut message);
+    ConsumerPreparation { context, keep_expiration: false, now: Timestamp::UNIX_EPOCH }.prepare(&mut message);
     assert_eq!(RecordSource::of(&message.origin, &message.properties).partition, wanted);
     assert_eq!(message.properties.iter_headers().find(|(name, _)| name.starts_with("src.")), None);
 }
@@ -336,7 +345,7 @@ fn counter_after_moving(letters: &[Message]) -> ReturnCounter {
             offsets: vec![0, 8],
         }),
     };
-    let fence = RunFence { count: 3, time: REPLAYED_AT.cast_unsigned() };
+    let fence = RunFence { count: 3, time: from_epoch_millis(REPLAYED_AT.cast_unsigned()) };
     let mut moved = MovedKeys::default();
     letters.iter().for_each(|letter| moved.record(ReturnKey::of(letter), fence.time, &criteria));
     let earlier = EarlierMessages { count: 1, were_read: true, may_include_returns: false };

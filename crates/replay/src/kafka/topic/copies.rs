@@ -122,13 +122,12 @@ impl MovedCopies {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use rstest::rstest;
 
     use super::*;
     use crate::kafka::topic::SharePosition;
     use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample};
+    use crate::time::from_epoch_seconds;
 
     /// Five copies from offset 10 on.
     fn copies() -> MovedCopies {
@@ -147,7 +146,7 @@ mod tests {
         let mut progress = ConsumerProgress::new(ProgressSample::default(), FailureTime::default());
         for (second, copies) in [(1, &copies()), (2, later), (3, later)] {
             let sample = ProgressSample { target: copies.to_position(group), retry_queues: Vec::new() };
-            progress.record(5, &sample, Duration::from_secs(second));
+            progress.record(5, &sample, from_epoch_seconds(second));
         }
         progress.finished().certain
     }

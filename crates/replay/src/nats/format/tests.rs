@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
 use proptest::prelude::*;
 use rstest::rstest;
 
@@ -24,7 +25,7 @@ const EXHAUSTED: &[u8] = include_bytes!("../../../../../tests/fuzz/seeds/advisor
 const TABLE: &FrameworkTable = FrameworkTable::BUILT_IN;
 const MAX_BYTES: usize = 100_000;
 const BEFORE: NatsTime = NatsTime(1_767_312_000_123_456_789);
-const FENCE: RunFence = RunFence { count: 9, time: 1_767_400_000_000 };
+const FENCE: RunFence = RunFence { count: 9, time: Timestamp::constant(1_767_400_000, 0) };
 const AFTER: NatsTime = NatsTime(1_767_500_000_000_000_000);
 
 fn billing() -> ConsumerName {

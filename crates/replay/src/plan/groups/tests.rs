@@ -1,5 +1,7 @@
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
+use std::time::Duration;
+
 use jiff::Timestamp;
 use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
@@ -13,8 +15,9 @@ use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifie
 use crate::selection::message_groups::GroupScope;
 use crate::settings::{FailureHandling, ReplayTarget, Rewriting};
 use crate::sqs::format::{Arn, ReceivedMessage};
+use crate::time::to_epoch_millis;
 
-const PLANNED: RunFence = RunFence { count: 0, time: 1_800_000_000_000 };
+const PLANNED: RunFence = RunFence { count: 0, time: Timestamp::constant(1_800_000_000, 0) };
 const ORDERS: &str = "orders.fifo";
 
 /// Its id is its group and its age at the cut-off, in seconds.
@@ -23,7 +26,7 @@ fn dead_letter(source: &str, group: &str, age: i64) -> Message {
     let received = ReceivedMessage {
         id: format!("{group}{age}"),
         body: "{}".to_owned(),
-        sent_at: PLANNED.time.checked_add_signed(-age * 1_000),
+        sent_at: to_epoch_millis(PLANNED.time).checked_add_signed(-age * 1_000),
         group: Some(group.to_owned()),
         source_arn: Some(arn(source)),
         ..ReceivedMessage::default()
@@ -100,7 +103,7 @@ fn selection_may_take_any_prefix_of_a_group(
 
 #[test]
 fn time_of_sending_does_not_make_a_failure_old() {
-    let time = Timestamp::from_second(PLANNED.timestamp().as_second() - 1).ok();
+    let time = Timestamp::from_second(PLANNED.time.as_second() - 1).ok();
     let before = replay(Criteria { failed_before: time, ..Criteria::default() });
     assert_eq!(plan(before, group("a", 3), 3), (0, vec![FindingCode::UnknownAge]));
     let after = replay(Criteria { failed_after: time, ..Criteria::default() });
@@ -176,9 +179,8 @@ fn run_moves_only_the_planned_groups_up_to_the_cut_off(
     #[case] wanted: Option<KeptReason>,
 ) {
     let scope = GroupScope { groups: [GroupKey::of_name("a")].into(), work_queue: None };
-    let mut run = replay(Criteria::default())
-        .in_groups(Some(scope))
-        .within(Some(PlanScope::CutOff(PLANNED.timestamp())));
-    let decision = run.classify(message, RunFence { time: PLANNED.time + 60_000, ..PLANNED });
+    let mut run =
+        replay(Criteria::default()).in_groups(Some(scope)).within(Some(PlanScope::CutOff(PLANNED.time)));
+    let decision = run.classify(message, RunFence { time: PLANNED.time + Duration::from_mins(1), ..PLANNED });
     assert_eq!(if let MessageDecision::Leave(why) = decision { Some(why) } else { None }, wanted);
 }

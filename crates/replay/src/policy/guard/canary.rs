@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::leased::LeasedGuard;
 use super::window::{MAX_SILENT_WAIT, describe_wait};
 use super::{FailureGuard, GuardState};
@@ -9,6 +11,7 @@ use crate::engine::ReturnCount;
 use crate::policy::{Allowance, Permit, Situation, Wait};
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, GuardCheck, exceeds, returned};
+use crate::time::TimestampExt;
 
 /// How long a run that waits for no evidence watches its test messages at most.
 const MAX_WATCH: Duration = Duration::from_secs(30);
@@ -22,9 +25,9 @@ pub(super) struct TestRun {
     first_messages: u64,
     pub(super) messages: u64,
     /// When its last pass ended.
-    sent: Duration,
+    sent: Timestamp,
     /// Its end, if the run waits for no evidence.
-    pub(super) until: Duration,
+    pub(super) until: Timestamp,
     /// Whether its first messages can no longer fail.
     pub(super) is_over: bool,
     pub(super) was_counted: bool,
@@ -68,7 +71,7 @@ impl FailureGuard {
         };
         if self.test.messages == 0 {
             self.test.first_messages = pass.acknowledged;
-            self.test.until = *now + watch;
+            self.test.until = now.plus(watch);
         }
         self.test.messages += pass.acknowledged;
         self.test.sent = *now;
@@ -79,9 +82,9 @@ impl FailureGuard {
     pub(super) fn wait_for_test(&self, situation: &Situation<'_>) -> Wait {
         let delay = if self.leased.is_some() { LEASED_COUNT_DELAY } else { Duration::ZERO };
         let (until, releases_at) = match self.state {
-            GuardState::AwaitingDepth(until) => (Some(until), Duration::MAX),
-            _ if self.finished.is_none() => (Some(self.test.until), Duration::MAX),
-            _ => (None, self.test.sent + delay + MAX_SILENT_WAIT),
+            GuardState::AwaitingDepth(until) => (Some(until), Timestamp::MAX),
+            _ if self.finished.is_none() => (Some(self.test.until), Timestamp::MAX),
+            _ => (None, self.test.sent.plus(delay).plus(MAX_SILENT_WAIT)),
         };
         Wait { is_test: true, until, releases_at, ..Wait::for_consumers(describe_wait(situation)) }
     }
@@ -104,7 +107,7 @@ impl FailureGuard {
         self.arrivals.record_depth(check);
         let Some(start) = self.test.start.filter(|_| self.state == GuardState::Watching) else { return };
         let arrived = self.arrivals.total() - start.arrived;
-        self.test.arrived = returned(arrived, self.usual, situation.now.saturating_sub(start.time));
+        self.test.arrived = returned(arrived, self.usual, situation.now.elapsed_since(start.time));
         self.test.is_over = self.is_test_over(check);
         let is_suspect = self.fails_test(self.test.arrived.saturating_sub(self.test.others), situation);
         let needs_count = match self.finished {
@@ -175,7 +178,7 @@ impl FailureGuard {
             false => format!("{so_far}{returned} of {tested} test {messages} failed again"),
         };
         if self.failed_tests < canary.tries {
-            return self.pause_until(situation.now + canary.after, why, situation.now);
+            return self.pause_until(situation.now.plus(canary.after), why, situation.now);
         }
         let tests = match self.failed_tests {
             1 => "1 test".to_owned(),

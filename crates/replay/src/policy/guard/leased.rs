@@ -4,12 +4,14 @@
 //! the pass itself receives, and a growing depth causes another read. The depth decides only if a read is incomplete.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::time::Duration;
+
+use jiff::Timestamp;
 
 use super::{FailureGuard, GuardState};
 use crate::policy::{LeasedRun, Situation};
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, FailedSample, are_too_many};
+use crate::time::TimestampExt;
 
 #[derive(Debug, Default)]
 pub(super) struct LeasedGuard {
@@ -23,7 +25,7 @@ pub(super) struct LeasedGuard {
     /// The highest count that may be from before this pass.
     depth_before: u64,
     /// The acknowledgements of this pass at each check, for [`LEASED_COUNT_DELAY`].
-    recent_acks: VecDeque<(Duration, u64)>,
+    recent_acks: VecDeque<(Timestamp, u64)>,
     /// The acknowledgements that every count reflects by now.
     counted_acks: u64,
 }
@@ -70,12 +72,12 @@ impl LeasedGuard {
         check: DepthCheck,
         Situation { pass, now, .. }: &Situation<'_>,
     ) -> DepthCheck {
-        if check.time <= pass.began + LEASED_COUNT_DELAY {
+        if check.time <= pass.began.plus(LEASED_COUNT_DELAY) {
             self.depth_before = self.depth_before.max(check.ready);
         }
         self.recent_acks.push_back((*now, pass.acknowledged));
         while let Some(&(time, acks)) = self.recent_acks.front()
-            && time + LEASED_COUNT_DELAY < check.time
+            && time.plus(LEASED_COUNT_DELAY) < check.time
         {
             self.counted_acks = acks;
             self.recent_acks.pop_front();
@@ -127,7 +129,7 @@ impl FailureGuard {
             self.test.was_counted = true;
             self.state = GuardState::Watching;
         } else if self.is_estimate {
-            self.state = GuardState::AwaitingDepth(situation.now + LEASED_COUNT_DELAY);
+            self.state = GuardState::AwaitingDepth(situation.now.plus(LEASED_COUNT_DELAY));
         } else {
             self.on_test_passed();
         }
@@ -177,7 +179,7 @@ impl FailureGuard {
     pub(super) fn judge_sample_by_read(
         &mut self,
         moved: u64,
-        next_count: Duration,
+        next_count: Timestamp,
         situation: &Situation<'_>,
     ) {
         let guard = &situation.controls.guard;

@@ -10,7 +10,7 @@ mod canary;
 mod leased;
 mod window;
 
-use std::time::Duration;
+use jiff::Timestamp;
 
 use self::arrivals::DeadLetterArrivals;
 use self::begun_groups::BegunGroups;
@@ -23,6 +23,7 @@ use crate::engine::{DeliveredMessage, PassEnd, ReturnCount};
 use crate::results::replay_guard::{DepthCheck, FailedSample, GuardCheck, ReplayGuard};
 use crate::selection::message_groups::GroupKey;
 use crate::settings::{RunFence, RunGuard};
+use crate::time::{TimestampExt, millis};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum GuardState {
@@ -35,7 +36,7 @@ enum GuardState {
     CountingSample,
     /// The run waits for its next test.
     Paused {
-        until: Duration,
+        until: Timestamp,
         why: String,
     },
     /// So many more test messages are to be published. A test of groups ends with its read instead.
@@ -46,7 +47,7 @@ enum GuardState {
     Watching,
     CountingTest,
     /// An incomplete read of a leased queue may have missed test messages, which its count shows from this time on.
-    AwaitingDepth(Duration),
+    AwaitingDepth(Timestamp),
     /// The last test has failed.
     Stopped(String),
 }
@@ -65,7 +66,7 @@ pub(super) struct FailureGuard {
     /// The finished messages at the last check. `None` if the run waits for no evidence.
     finished: Option<u64>,
     /// Since when the run has had messages to move, and too little evidence.
-    held_since: Option<Duration>,
+    held_since: Option<Timestamp>,
     /// Whether the deadline leaves no time to wait for more evidence.
     is_out_of_time: bool,
     /// Whether messages may have returned while no worker had the queue.
@@ -78,7 +79,7 @@ pub(super) struct FailureGuard {
     returned: u64,
     /// Only messages that moved from this time on are counted. Earlier ones may have been taken by other replays while
     /// the run waited for a test.
-    count_since: Duration,
+    count_since: Timestamp,
     /// Whether the last count includes messages that may be other failures.
     is_estimate: bool,
     needs_another_pass: bool,
@@ -103,7 +104,7 @@ impl FailureGuard {
             judged_failures: 0,
             failed_tests: 0,
             returned: 0,
-            count_since: Duration::ZERO,
+            count_since: Timestamp::UNIX_EPOCH,
             is_estimate: false,
             needs_another_pass: false,
             leased: situation.facts.leased.map(LeasedGuard::new),
@@ -129,7 +130,7 @@ impl FailureGuard {
     /// small part's returns could hide among those of a shared queue.
     fn set_usual_arrivals(&mut self, start: RunFence, situation: &Situation<'_>) {
         let planned = situation.facts.depth_at_plan.unwrap_or(start);
-        let millis = start.time.saturating_sub(planned.time);
+        let millis = millis(start.time.elapsed_since(planned.time));
         if millis > 0 && self.leased.is_none() && !situation.shares_queue {
             self.usual = start.count.saturating_sub(planned.count) as f64 * 1_000.0 / millis as f64;
         }
@@ -212,9 +213,9 @@ impl FailureGuard {
     }
 
     /// A part also gets the counts that another part has requested.
-    fn on_counted(&mut self, count: ReturnCount, began: Duration, situation: &Situation<'_>) {
+    fn on_counted(&mut self, count: ReturnCount, began: Timestamp, situation: &Situation<'_>) {
         // The run moves for at least as long as it has counted.
-        let next_count = situation.now + situation.now.saturating_sub(began);
+        let next_count = situation.now.plus(situation.now.elapsed_since(began));
         self.is_estimate = count == ReturnCount::TooMany || self.arrivals.uncollected > 0;
         match self.state {
             GuardState::CountingTest if count == ReturnCount::Lost => self.repeat_test(situation),
@@ -257,10 +258,10 @@ impl FailureGuard {
         self.failed_tests = 0;
         let guard = &situation.controls.guard;
         let why = format!("{why}, the limit is {} %", guard.stop_on_return_percent);
-        self.pause_until(situation.now + guard.canary.after, why, situation.now);
+        self.pause_until(situation.now.plus(guard.canary.after), why, situation.now);
     }
 
-    fn pause_until(&mut self, until: Duration, why: String, now: Duration) {
+    fn pause_until(&mut self, until: Timestamp, why: String, now: Timestamp) {
         self.state = GuardState::Paused { until, why };
         self.count_since = now;
         self.returned = 0;

@@ -14,6 +14,7 @@ use crate::plan::duration::leaves_no_time_to_wait;
 use crate::policy::{Allowance, Permit, Situation, Wait};
 use crate::results::replay_guard::DepthCheck;
 use crate::settings::setting_names::NamedSetting;
+use crate::time::TimestampExt;
 
 /// How long a run waits for its consumers before it reports that and releases its queue. A broker's statistics show a
 /// healthy consumer within this time.
@@ -50,7 +51,7 @@ impl FailureGuard {
         let room = situation.room_up_to(self.permitted(situation));
         let is_held = room == 0 && situation.pass.is_moving && situation.pass.waiting > 0;
         self.held_since = is_held.then(|| self.held_since.unwrap_or(situation.now));
-        if self.held_since.is_some_and(|since| situation.now >= since + MAX_SILENT_WAIT) {
+        if self.held_since.is_some_and(|since| situation.now >= since.plus(MAX_SILENT_WAIT)) {
             self.state = GuardState::AwaitingConsumers;
         }
         match self.state {
@@ -88,7 +89,7 @@ pub(super) fn is_out_of_time(situation: &Situation<'_>) -> bool {
     let remaining = facts.total.saturating_sub(replayed);
     replayed > 0
         && !evidence.loses_failures
-        && leaves_no_time_to_wait(remaining, &controls.pace, deadline.saturating_sub(now), time_limit)
+        && leaves_no_time_to_wait(remaining, &controls.pace, deadline.elapsed_since(now), time_limit)
 }
 
 pub(super) fn describe_wait(Situation { facts, .. }: &Situation<'_>) -> String {

@@ -4,6 +4,8 @@
 
 use std::collections::HashMap;
 
+use jiff::Timestamp;
+
 use crate::words::BrokerWords;
 
 /// The maximum number of causes, of waiting messages and of moved messages in memory.
@@ -12,8 +14,8 @@ pub(super) const MAX_REMEMBERED: usize = 100_000;
 /// A cause's messages in the last read, and the number that this replay has moved.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct CauseRecord {
-    /// When one of its messages was last replayed, in milliseconds since 1970.
-    pub(super) last_replay: Option<u64>,
+    /// When one of its messages was last replayed.
+    pub(super) last_replay: Option<Timestamp>,
     is_waiting: bool,
     pub(super) sent: u64,
 }
@@ -46,7 +48,7 @@ impl CauseRecords {
         }
     }
 
-    pub(super) fn add_replay(&mut self, cause: u64, time: u64) {
+    pub(super) fn add_replay(&mut self, cause: u64, time: Timestamp) {
         if let Some(record) = self.record(cause) {
             record.last_replay = record.last_replay.max(Some(time));
         }

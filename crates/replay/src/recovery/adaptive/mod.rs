@@ -21,6 +21,8 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 pub(crate) use self::causes::RemainingCauses;
+use jiff::Timestamp;
+
 use self::commits::UncommittedRecords;
 use self::groups::{AttemptKind, GroupState, MessageGroup, MessageGroups, WaitingMessage, shuffle};
 pub use self::groups::{GroupKey, PacedMessage};
@@ -28,7 +30,6 @@ use self::live_failures::LiveFailures;
 use self::load::RoundLoad;
 pub use self::load::{TargetCounts, TargetSample};
 use self::rate::{AdaptiveRate, RoundPace};
-use crate::engine::rate::RateLimit;
 use crate::results::progress::{FailureTime, FinishedMessages};
 use crate::settings::RunPace;
 use crate::settings::thresholds::{
@@ -185,7 +186,7 @@ impl AdaptivePace {
     }
 
     /// Adds the time of a message's last replay, even if the message is not selected. Its cause has had a turn then.
-    pub fn add_replay_time(&mut self, cause: u64, time: u64) {
+    pub fn add_replay_time(&mut self, cause: u64, time: Timestamp) {
         self.groups.causes.add_replay(cause, time);
     }
 
@@ -362,7 +363,7 @@ impl AdaptivePace {
             self.kind = first.kind;
             self.rate.forget_results();
         }
-        let mut limit = RateLimit::new(pace.clone(), Duration::ZERO).per_second(now) as u32;
+        let mut limit = pace.per_second_after(now) as u32;
         // A lowered limit can be just at the dependency's capacity, and a failed early repeat waits for its delay.
         if self.kind == AttemptKind::Early && (self.follows_overload || self.harmful_rate().is_some()) {
             limit =

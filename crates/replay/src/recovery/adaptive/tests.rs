@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rstest::rstest;
 
 use super::*;
+use crate::time::from_epoch_millis;
 
 /// The consumer accepts only this cause.
 const REPAIRED: u64 = 0;
@@ -92,7 +93,7 @@ impl TestQueue {
         pace.begin_read(now);
         for message in &self.messages {
             if let Some(time) = self.replay_times.get(&message.id) {
-                pace.add_replay_time(message.group.cause, *time);
+                pace.add_replay_time(message.group.cause, from_epoch_millis(*time));
             }
             if !(self.selects_only_new && message.group.was_replayed) {
                 pace.add_waiting(*message);

@@ -6,8 +6,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::history::NumberHistory;
 use super::position::QueuePosition;
+use crate::time::TimestampExt;
 
 /// The counter includes a delivery after this time, even if two collections are missed.
 const MAX_COUNTER_DELAY: Duration = Duration::from_secs(15);
@@ -17,7 +20,7 @@ pub(super) struct DeliveryCheck {
     last_depth: u64,
     /// Whether the first sample is from before the first move.
     pub(super) has_seen_start: bool,
-    first_time: Option<Duration>,
+    first_time: Option<Timestamp>,
     /// Consumers that take each message immediately leave nothing to lose, so no result waits for the counter.
     may_have_had_backlog: bool,
     counter: u64,
@@ -28,7 +31,7 @@ pub(super) struct DeliveryCheck {
     /// The deliveries that explain the decreases of the depth.
     explaining: u64,
     /// The numbers that `delivered` has yet to reach, and since when.
-    awaited: VecDeque<(Duration, u64)>,
+    awaited: VecDeque<(Timestamp, u64)>,
     pub(super) undelivered: u64,
 }
 
@@ -43,11 +46,11 @@ impl DeliveryCheck {
     }
 
     /// Whether the counter may still explain the messages that had left by this time.
-    pub(super) fn awaits_counter(&self, time: Duration) -> bool {
+    pub(super) fn awaits_counter(&self, time: Timestamp) -> bool {
         self.may_have_had_backlog && self.awaited.front().is_some_and(|(since, _)| *since <= time)
     }
 
-    pub(super) fn record(&mut self, moved: u64, position: &QueuePosition, now: Duration) {
+    pub(super) fn record(&mut self, moved: u64, position: &QueuePosition, now: Timestamp) {
         self.moved.record(moved, now);
         // Late counts can miss a backlog.
         self.may_have_had_backlog |= position.ready > 0 || !position.delay.is_zero();
@@ -60,7 +63,7 @@ impl DeliveryCheck {
         // A late depth falls after the deliveries that explain it were counted.
         let lateness = 2 * position.delay;
         let first_time = *self.first_time.get_or_insert(now);
-        if now >= first_time + lateness {
+        if now >= first_time.plus(lateness) {
             self.explaining += decrease;
             // Earlier deliveries explain no later departure, except that of a message which a consumer holds.
             let spent = self.earlier_delivered.earlier(lateness, now).saturating_sub(position.held);
@@ -70,7 +73,7 @@ impl DeliveryCheck {
         let needed = self.explaining.max(arrived.saturating_sub(position.depth()));
         self.awaited.push_back((now, needed));
         while let Some(&(since, needed)) = self.awaited.front()
-            && (needed <= self.delivered || now >= since + MAX_COUNTER_DELAY)
+            && (needed <= self.delivered || now >= since.plus(MAX_COUNTER_DELAY))
         {
             self.undelivered = self.undelivered.max(needed.saturating_sub(self.delivered));
             self.awaited.pop_front();

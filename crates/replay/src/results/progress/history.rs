@@ -3,14 +3,18 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
+use crate::time::TimestampExt;
+
 /// The maximum number of changes that are kept.
 const MAX_CHANGES: usize = 8_192;
 
 #[derive(Debug, Default)]
-pub(super) struct NumberHistory(VecDeque<(Duration, u64)>);
+pub(super) struct NumberHistory(VecDeque<(Timestamp, u64)>);
 
 impl NumberHistory {
-    pub(super) fn record(&mut self, value: u64, now: Duration) {
+    pub(super) fn record(&mut self, value: u64, now: Timestamp) {
         if self.0.back().is_none_or(|(_, last)| *last != value) {
             self.0.push_back((now, value));
         }
@@ -20,18 +24,18 @@ impl NumberHistory {
     }
 
     /// The value that it had `age` ago, or 0 if that is not recorded.
-    pub(super) fn earlier(&self, age: Duration, now: Duration) -> u64 {
+    pub(super) fn earlier(&self, age: Duration, now: Timestamp) -> u64 {
         self.index_at(age, now).map_or(0, |index| self.0[index].1)
     }
 
     /// The highest value from `age` ago until now.
-    pub(super) fn highest(&self, age: Duration, now: Duration) -> u64 {
+    pub(super) fn highest(&self, age: Duration, now: Timestamp) -> u64 {
         let first = self.index_at(age, now).unwrap_or_default();
         self.0.range(first..).map(|(_, value)| *value).max().unwrap_or_default()
     }
 
-    fn index_at(&self, age: Duration, now: Duration) -> Option<usize> {
-        let moment = now.checked_sub(age)?;
+    fn index_at(&self, age: Duration, now: Timestamp) -> Option<usize> {
+        let moment = now.minus(age);
         self.0.partition_point(|(time, _)| *time <= moment).checked_sub(1)
     }
 }

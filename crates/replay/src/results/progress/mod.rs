@@ -1,7 +1,7 @@
 //! The one observation that a replay makes of its consumers: how many of the moved messages they have finished.
 //!
 //! The pace, the replay guard, the rounds of an adaptive pace and the result all follow from it. A finished message has
-//! succeeded, or is a dead letter again: `returns` finds out which. Times count from any fixed moment.
+//! succeeded, or is a dead letter again: `returns` finds out which.
 
 mod deliveries;
 mod history;
@@ -12,12 +12,15 @@ mod tests;
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use self::deliveries::DeliveryCheck;
 use self::history::NumberHistory;
 pub use self::position::{EvidenceGrade, LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use self::queue::QueueProgress;
 pub use self::queue::{FinishedMessages, MAX_JOB_TIME};
 use crate::settings::thresholds::TEST_MESSAGES;
+use crate::time::TimestampExt;
 
 /// How long a failed message may take from one queue to the next.
 const TRANSIT_TIME: Duration = Duration::from_millis(400);
@@ -117,7 +120,7 @@ pub struct ConsumerProgress {
     presumably_tried: NumberHistory,
     /// The moved messages for which the target has had no room since, by a count that is newer than the samples.
     displaced: u64,
-    first_sample: Option<Duration>,
+    first_sample: Option<Timestamp>,
     /// How long a message that a backlog has overtaken can still fail, by the failures that were seen.
     overtaken_time: Option<Duration>,
     /// The depth of the target and its retry queues.
@@ -128,7 +131,7 @@ pub struct ConsumerProgress {
     past_first_attempt: u64,
     finished: FinishedMessages,
     /// When `finished` last rose.
-    finished_at: Duration,
+    finished_at: Timestamp,
     deliveries: DeliveryCheck,
 }
 
@@ -136,7 +139,7 @@ impl ConsumerProgress {
     /// `before` must be from before the first move, or else empty.
     pub fn new(before: ProgressSample, failure_time: FailureTime) -> Self {
         Self {
-            finished_at: Duration::ZERO,
+            finished_at: Timestamp::UNIX_EPOCH,
             deliveries: DeliveryCheck::new(&before.target),
             retries: RetryDepths::new(before.retrying()),
             last_attempt: QueueProgress::new(before.target.clone(), Duration::ZERO),
@@ -206,9 +209,9 @@ impl ConsumerProgress {
 
     /// Takes the total of the moved messages that have failed again. Behind a backlog, a later message counts as finished
     /// only after the time that the first failures can have taken.
-    pub fn record_returns(&mut self, returned: u64, now: Duration) {
+    pub fn record_returns(&mut self, returned: u64, now: Timestamp) {
         if self.may_be_overtaken() && returned >= TEST_MESSAGES.max(self.finished.certain) {
-            let time = now.saturating_sub(self.first_sample.unwrap_or(now));
+            let time = now.elapsed_since(self.first_sample.unwrap_or(now));
             self.overtaken_time.get_or_insert(time.min(MAX_JOB_TIME));
         }
     }
@@ -219,7 +222,7 @@ impl ConsumerProgress {
     }
 
     /// When a message last moved, or consumers last came closer to it.
-    pub fn last_advance(&self) -> Duration {
+    pub fn last_advance(&self) -> Timestamp {
         self.target.last_advance()
     }
 
@@ -229,7 +232,7 @@ impl ConsumerProgress {
     }
 
     /// `moved` and `now` must be from before the sample was read.
-    pub fn record(&mut self, moved: u64, sample: &ProgressSample, now: Duration) {
+    pub fn record(&mut self, moved: u64, sample: &ProgressSample, now: Timestamp) {
         self.first_sample.get_or_insert(now);
         let retrying = sample.retrying();
         self.target.record(moved, sample.target.clone(), now);
@@ -267,7 +270,7 @@ impl ConsumerProgress {
         sample.target.depth().saturating_sub(self.target.depth_before())
     }
 
-    fn tried_before(&self, age: Duration, now: Duration) -> FinishedMessages {
+    fn tried_before(&self, age: Duration, now: Timestamp) -> FinishedMessages {
         FinishedMessages {
             certain: self.certainly_tried.earlier(age, now),
             presumed: self.presumably_tried.earlier(age + self.overtaken_time.unwrap_or_default(), now),
@@ -279,7 +282,7 @@ impl ConsumerProgress {
         &mut self,
         sample: &ProgressSample,
         failure_time: Duration,
-        now: Duration,
+        now: Timestamp,
     ) -> FinishedMessages {
         let delay = sample.retry_queues.iter().map(|queue| queue.delay).max().unwrap_or_default();
         let lag = delay + TRANSIT_TIME;

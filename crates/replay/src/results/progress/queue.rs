@@ -22,8 +22,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::position::{QueueOrder, QueuePosition};
 use crate::settings::thresholds::{STATISTICS_DELAY, STATISTICS_INTERVAL, TEST_MESSAGES, WINDOW};
+use crate::time::TimestampExt;
 
 /// How long one message is assumed to stay in work, if nothing shows whether it does.
 pub const MAX_JOB_TIME: Duration = Duration::from_secs(300);
@@ -72,21 +75,21 @@ struct UnfinishedMessages {
 #[derive(Debug)]
 struct MoveMark {
     moved: u64,
-    time: Duration,
+    time: Timestamp,
     end: Option<MarkedEnd>,
 }
 
 #[derive(Debug)]
 struct MarkedEnd {
     position: QueuePosition,
-    time: Duration,
+    time: Timestamp,
     departures: QueueDepartures,
     /// The first count of deliveries that is newer than `position`.
     deliveries: Option<u64>,
     /// When consumers had got past it, apart from the messages that they hold.
-    passed: Option<Duration>,
+    passed: Option<Timestamp>,
     /// The fewest unfinished messages in front of it, and since when.
-    closest: (u64, Duration),
+    closest: (u64, Timestamp),
     /// The lowest count of each kind since its messages could be delivered.
     lowest: Option<MessageCounts>,
 }
@@ -127,9 +130,9 @@ struct QueueSamples {
     /// From before the first move.
     before: QueuePosition,
     last: QueuePosition,
-    now: Duration,
-    depth_since: Duration,
-    last_increase: Duration,
+    now: Timestamp,
+    depth_since: Timestamp,
+    last_increase: Timestamp,
     departures: QueueDepartures,
     has_live_traffic: bool,
     has_priorities: bool,
@@ -165,13 +168,13 @@ impl QueueProgress {
     }
 
     /// When a message last moved, or consumers last came closer to it.
-    pub(super) fn last_advance(&self) -> Duration {
+    pub(super) fn last_advance(&self) -> Timestamp {
         self.marks
             .back()
-            .map_or(Duration::ZERO, |mark| mark.end.as_ref().map_or(mark.time, |end| end.closest.1))
+            .map_or(Timestamp::UNIX_EPOCH, |mark| mark.end.as_ref().map_or(mark.time, |end| end.closest.1))
     }
 
-    pub(super) fn record(&mut self, moved: u64, position: QueuePosition, now: Duration) {
+    pub(super) fn record(&mut self, moved: u64, position: QueuePosition, now: Timestamp) {
         if moved > self.marks.back().map_or(0, |mark| mark.moved) {
             self.marks.truncate(MAX_MARKS - 1);
             self.marks.push_back(MoveMark { moved, time: now, end: None });
@@ -195,7 +198,7 @@ impl QueueProgress {
 }
 
 impl QueueSamples {
-    fn record(&mut self, position: QueuePosition, now: Duration) {
+    fn record(&mut self, position: QueuePosition, now: Timestamp) {
         if let (QueueOrder::Deliveries(earlier), QueueOrder::Deliveries(current)) =
             (&self.last.order, &position.order)
         {
@@ -216,7 +219,7 @@ impl QueueSamples {
 
     /// `None` if the sample shows nothing about the mark.
     fn count_unfinished(&self, mark: &mut MoveMark) -> Option<UnfinishedMessages> {
-        let age = self.now.saturating_sub(mark.time);
+        let age = self.now.elapsed_since(mark.time);
         if self.last.is_hidden() {
             let could_have_failed = age >= self.failure_time.max(MIN_UNSEEN_FAILURE_TIME);
             return could_have_failed
@@ -295,7 +298,7 @@ impl QueueSamples {
     /// retries can prevent for ever. Many pending messages may be moved ones whose client asks for longer delays.
     fn has_outlasted_redeliveries(&self, end: &MarkedEnd, moved: u64) -> bool {
         !self.failure_time.is_zero()
-            && end.passed.is_some_and(|time| self.now >= time + self.failure_time)
+            && end.passed.is_some_and(|time| self.now >= time.plus(self.failure_time))
             && self.has_live_traffic
             && 2 * self.newly_held() < moved
     }
@@ -303,7 +306,7 @@ impl QueueSamples {
     fn by_deliveries(&self, end: &mut MarkedEnd) -> UnfinishedMessages {
         let QueueDepartures { deliveries, decreases } = self.departures;
         // Each channel reports at its own time, and the interval is a setting of the broker.
-        if self.now >= end.time + STATISTICS_INTERVAL && deliveries > end.departures.deliveries {
+        if self.now >= end.time.plus(STATISTICS_INTERVAL) && deliveries > end.departures.deliveries {
             end.deliveries.get_or_insert(deliveries);
         }
         let by_depth = end.position.depth().saturating_sub(decreases - end.departures.decreases);
@@ -315,7 +318,7 @@ impl QueueSamples {
             end.passed.get_or_insert(self.now);
         }
         // Later messages can overtake one that a consumer holds or requeues.
-        let is_overdue = end.passed.is_some_and(|time| self.now >= time + MAX_JOB_TIME);
+        let is_overdue = end.passed.is_some_and(|time| self.now >= time.plus(MAX_JOB_TIME));
         // Behind a backlog, consumers hold their whole prefetch, whichever messages those are.
         let has_backlog = end.position.ready > 0 && self.last.ready > 0;
         let suspect = if self.is_draining() { self.last.held } else { self.newly_held() };
@@ -339,13 +342,13 @@ impl QueueSamples {
             let current = MessageCounts::of(&self.last);
             end.lowest = Some(end.lowest.map_or(current, |lowest| lowest.min(current)));
         }
-        let is_as_before = depth == self.before.depth() && self.now >= self.depth_since + self.last.delay;
+        let is_as_before = depth == self.before.depth() && self.now >= self.depth_since.plus(self.last.delay);
         // A framework may send a failed message again, with a delay.
         let has_none = |counts: MessageCounts| {
             counts.ready + counts.in_work == 0 && counts.delayed <= self.before.delayed
         };
         let is_too_low = self.has_live_traffic && end.lowest.is_some_and(has_none);
-        let is_shrinking = self.now < end.closest.1 + self.last.delay;
+        let is_shrinking = self.now < end.closest.1.plus(self.last.delay);
         let has_let_go =
             depth < self.before.depth() + moved || (self.last.held > 0 && self.newly_held() == 0);
         let is_over = self.has_live_traffic && age >= self.failure_time && !is_shrinking && has_let_go;
@@ -360,8 +363,8 @@ impl QueueSamples {
     /// Whether the depth keeps falling. After an outage, earlier messages time out, and so hide the moved ones.
     fn is_draining(&self) -> bool {
         self.before.held >= TEST_MESSAGES
-            && self.now >= self.last_increase + WINDOW
-            && self.now < self.depth_since + STATISTICS_DELAY
+            && self.now >= self.last_increase.plus(WINDOW)
+            && self.now < self.depth_since.plus(STATISTICS_DELAY)
     }
 
     fn newly_held(&self) -> u64 {

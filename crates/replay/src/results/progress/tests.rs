@@ -3,6 +3,7 @@
 use rstest::rstest;
 
 use super::*;
+use crate::time::from_epoch_seconds;
 
 const MOVED: u64 = 5;
 
@@ -12,7 +13,7 @@ fn follow(failure_time: u64, sample_at: impl Fn(u64) -> ProgressSample) -> Optio
     let mut progress =
         ConsumerProgress::new(sample_at(0), FailureTime::InQueues(Duration::from_secs(failure_time)));
     (1..3_600).find_map(|second| {
-        progress.record(MOVED, &sample_at(second), Duration::from_secs(second));
+        progress.record(MOVED, &sample_at(second), from_epoch_seconds(second));
         let finished = progress.finished();
         (finished.presumed == MOVED).then_some((second, finished.certain))
     })
@@ -166,7 +167,7 @@ fn follow_deliveries(delay: u64, truth: fn(u64) -> (u64, u64, u64)) -> Option<(u
     };
     let mut progress = ConsumerProgress::new(sample_at(0), FailureTime::default());
     (1..3_600).find_map(|second| {
-        progress.record(MOVED, &sample_at(second), Duration::from_secs(second));
+        progress.record(MOVED, &sample_at(second), from_epoch_seconds(second));
         let is_known = progress.finished().presumed == MOVED && !progress.awaits_deliveries();
         is_known.then_some((second, progress.undelivered()))
     })

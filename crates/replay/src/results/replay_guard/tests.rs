@@ -2,6 +2,7 @@ use rstest::rstest;
 
 use super::*;
 use crate::settings::RunCanary;
+use crate::time::from_epoch_seconds;
 
 const GUARD: RunGuard = RunGuard {
     stop_on_return_percent: 20,
@@ -18,7 +19,7 @@ const GUARD: RunGuard = RunGuard {
 fn after(checks: &[(u64, u64, u64)]) -> ReplayGuard {
     let mut guard = ReplayGuard::new(GuardCheck::default(), 0.0);
     for (second, &(moved, finished, arrived)) in (1..).zip(checks) {
-        let time = Duration::from_secs(second);
+        let time = from_epoch_seconds(second);
         guard.record_check(GuardCheck { moved, finished: Some(finished), arrived, time }, &GUARD);
     }
     guard
@@ -48,7 +49,7 @@ fn results_decide_the_window_and_the_count(
 #[case::incomplete_read(None, true)]
 fn count_pauses_the_run_or_opens_its_window(#[case] returned: Option<u64>, #[case] pauses: bool) {
     let mut guard = after(&[(50, 50, 30)]);
-    let failed = guard.on_counted(returned, &GUARD, Duration::ZERO);
+    let failed = guard.on_counted(returned, &GUARD, Timestamp::UNIX_EPOCH);
     assert_eq!(failed, pauses.then_some(FailedSample { failed: 30, size: 50 }));
     assert_eq!(guard.permitted(&GUARD) == u64::MAX, !pauses);
 }
@@ -57,7 +58,7 @@ fn count_pauses_the_run_or_opens_its_window(#[case] returned: Option<u64>, #[cas
 fn burst_of_other_dead_letters_does_not_turn_rare_failures_into_a_failed_sample() {
     let mut guard = after(&[(4_900, 4_900, 49), (4_950, 4_950, 49), (5_000, 5_000, 90)]);
     assert!(guard.needs_count(&GUARD));
-    assert_eq!(guard.on_counted(Some(50), &GUARD, Duration::ZERO), None);
+    assert_eq!(guard.on_counted(Some(50), &GUARD, Timestamp::UNIX_EPOCH), None);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use crate::dead_letter::rewrite::header;
 use crate::message::{HeaderValue, Message};
 use crate::settings::RunFence;
 use crate::sqs::format::{DeadLetterWriter, invocation_id};
+use crate::time::to_epoch_millis;
 
 /// The maximum number of remembered messages. It covers the largest exact plan.
 const MAX_SENT: u64 = 110_000;
@@ -73,7 +74,7 @@ impl SentMessages {
 
 /// Whether a dead letter was sent before the run began.
 pub(super) fn is_earlier(message: &Message, fence: RunFence) -> bool {
-    message.origin.sent_at().is_some_and(|sent| sent < fence.time)
+    message.origin.sent_at().is_some_and(|sent| sent < to_epoch_millis(fence.time))
 }
 
 /// Whether a dead letter would have the id of its publish if it were a return. A consumer's own copy has a new one.

@@ -15,6 +15,7 @@ use crate::message::{Message, Outgoing};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
 use crate::selection::{CompiledSelection, Criteria};
 use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::time::from_epoch_millis;
 
 pub(super) const SENT_AT: u64 = 1_767_312_000_123;
 pub(super) const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
@@ -67,14 +68,14 @@ fn classifier(target: &str) -> ReplayClassifier {
         ReplayTarget::Queue(target.to_owned()),
         rewriting,
         wire,
-        Box::new(|| SENT_AT),
+        Box::new(|| from_epoch_millis(SENT_AT)),
     )
 }
 
 /// `None` if the message stays.
 fn send(mut classifier: ReplayClassifier, mut message: Message) -> Option<NewMessage> {
     classifier.prepare(&mut message);
-    let fence = RunFence { count: 1, time: SENT_AT + 1 };
+    let fence = RunFence { count: 1, time: from_epoch_millis(SENT_AT + 1) };
     let MessageDecision::Publish { message, .. } = classifier.classify(message, fence) else { return None };
     let Outgoing { origin, routing_key, properties, body, .. } = *message;
     Some(

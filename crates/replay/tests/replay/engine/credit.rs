@@ -1,7 +1,6 @@
 //! If nearly all messages stay in the queue, credit is limited by bytes, so that memory does not grow with the queue.
 
-use std::time::Duration;
-
+use jiff::Timestamp;
 use redrive_replay::engine::{
     DeliveredMessage, EngineCommand, EngineEvent, EngineOptions, MessageAction, Tag,
 };
@@ -22,9 +21,11 @@ fn credits(messages: u64, bytes: u64) -> Vec<u64> {
 
 fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u64> {
     let setup = RunSetup::new(Limits { resources, ..unlimited(None) }, controls(1_000, 10, WINDOW));
-    let mut engine = setup.into_run(EngineOptions::default(), false, Duration::ZERO);
-    let mut commands = engine.step([RunEvent::Tick], Duration::ZERO);
-    commands.extend(engine.step([RunEvent::from(EngineEvent::Opened { ready: messages })], Duration::ZERO));
+    let mut engine = setup.into_run(EngineOptions::default(), false, Timestamp::UNIX_EPOCH);
+    let mut commands = engine.step([RunEvent::Tick], Timestamp::UNIX_EPOCH);
+    commands.extend(
+        engine.step([RunEvent::from(EngineEvent::Opened { ready: messages })], Timestamp::UNIX_EPOCH),
+    );
     let mut credits = Vec::new();
     let mut reading = None;
     for _ in 0..messages {
@@ -40,7 +41,7 @@ fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u6
         let decision = MessageAction::Leave { why: KeptReason::NotSelected, name: None };
         commands = engine.step(
             [RunEvent::from(EngineEvent::Read(DeliveredMessage::new(tag, bytes, decision)))],
-            Duration::ZERO,
+            Timestamp::UNIX_EPOCH,
         );
     }
     credits

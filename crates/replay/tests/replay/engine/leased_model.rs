@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use jiff::Timestamp;
 use redrive_replay::count::Count;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::engine::{
@@ -20,10 +21,11 @@ use redrive_replay::run::{
 };
 use redrive_replay::selection::message_groups::GroupKey;
 use redrive_replay::settings::{KeptReason, RunFence};
+use redrive_replay::time::TimestampExt;
 
 use super::setup::{RunSetup, outcome};
 
-pub(super) const FENCE: RunFence = RunFence { count: 10, time: 0 };
+pub(super) const FENCE: RunFence = RunFence { count: 10, time: Timestamp::UNIX_EPOCH };
 pub(super) const FAILURE_TIME: Duration = Duration::from_secs(90);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,13 +57,13 @@ pub(super) struct LeasedQueue {
 pub(super) struct LeasedReplay {
     pub(super) run: Run,
     pub(super) queue: LeasedQueue,
-    pub(super) now: Duration,
+    pub(super) now: Timestamp,
     pub(super) held: BTreeMap<Tag, DeadLetter>,
     pub(super) events: VecDeque<RunEvent>,
     pub(super) deliveries: u64,
     pub(super) scans: u64,
     /// The unfinished messages of the target at each time.
-    unfinished: BTreeMap<Duration, u64>,
+    unfinished: BTreeMap<Timestamp, u64>,
     /// The publishes that the consumer has taken.
     taken: u64,
     publishes: u64,
@@ -69,14 +71,14 @@ pub(super) struct LeasedReplay {
     consumer: Option<(Tag, u16)>,
     acks: u64,
     drained: Option<DrainedRead>,
-    failing: VecDeque<(Duration, u64)>,
-    depths: BTreeMap<Duration, u64>,
+    failing: VecDeque<(Timestamp, u64)>,
+    depths: BTreeMap<Timestamp, u64>,
     end: Option<ReplayOutcome>,
 }
 
 impl LeasedReplay {
     pub(super) fn new(queue: LeasedQueue, setup: RunSetup, run: LeasedRun, planned: Option<u64>) -> Self {
-        let now = Duration::from_secs(1_800_000_000);
+        let now = Timestamp::constant(1_800_000_000, 0);
         let RunSetup { limits, controls, checkpoint } = setup;
         let depth_at_plan = Some(FENCE);
         let options = EngineOptions {
@@ -99,14 +101,14 @@ impl LeasedReplay {
         let part = Part::new(facts, evidence, PartState { checkpoint, ..PartState::default() });
         Self {
             run: Run::new(vec![part], options, limits, controls, now),
-            depths: [(Duration::ZERO, queue.visible.len() as u64)].into(),
+            depths: [(Timestamp::UNIX_EPOCH, queue.visible.len() as u64)].into(),
             queue,
             now,
             held: BTreeMap::new(),
             events: [RunEvent::Tick].into(),
             deliveries: 0,
             scans: 0,
-            unfinished: [(Duration::ZERO, 0)].into(),
+            unfinished: [(Timestamp::UNIX_EPOCH, 0)].into(),
             taken: 0,
             publishes: 0,
             consumer: None,
@@ -192,8 +194,7 @@ impl LeasedReplay {
     }
 
     fn count(&self) -> u64 {
-        let (_, late) =
-            self.depths.range(..=self.now.saturating_sub(self.queue.count_delay)).next_back().unwrap();
+        let (_, late) = self.depths.range(..=self.now.minus(self.queue.count_delay)).next_back().unwrap();
         self.queue.wrong_count.unwrap_or(*late)
     }
 

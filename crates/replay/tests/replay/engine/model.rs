@@ -1,8 +1,8 @@
 //! A model of the broker: the replayed queue, the target, and the messages in flight.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
 
+use jiff::Timestamp;
 use redrive_replay::count::Count;
 use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome};
 use redrive_replay::engine::{
@@ -58,7 +58,7 @@ pub(crate) struct Broker {
     pub(crate) most_flying: u64,
     pub(crate) later: u32,
     /// The times at which the messages that have failed again were moved.
-    pub(crate) failed_again: Vec<Duration>,
+    pub(crate) failed_again: Vec<Timestamp>,
     opened: bool,
     /// Whether a connection was lost. The next worker can't know how many messages were requeued then.
     lost: bool,
@@ -150,7 +150,7 @@ impl Broker {
     }
 
     /// Replaces the answer to any pending count, as the driver does.
-    fn count_returns(&mut self, since: Duration) {
+    fn count_returns(&mut self, since: Timestamp) {
         let count = self.failed_again.iter().filter(|moved| **moved >= since).count();
         let counted = CountedReturns::of(Count::Complete(count as u64));
         self.answers.retain(|answer| !matches!(answer, RunEvent::ReturnsCounted(_)));
@@ -164,9 +164,7 @@ impl Broker {
             match command {
                 RunCommand::Engine(command) => self.obey_engine(command),
                 RunCommand::CheckQueues(number, _) => self.check_queues(number),
-                RunCommand::CountReturns(queries) => {
-                    self.count_returns(Duration::from_millis(queries[0].fence.time))
-                }
+                RunCommand::CountReturns(queries) => self.count_returns(queries[0].fence.time),
                 RunCommand::Disconnect => {}
                 RunCommand::Observe(observation) => panic!("the part is not observed: {observation:?}"),
                 RunCommand::End => {

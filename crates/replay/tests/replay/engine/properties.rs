@@ -4,11 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use jiff::Timestamp;
 use proptest::prelude::*;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::engine::{EngineCommand, EngineEvent, EngineOptions, ReadExtent};
 use redrive_replay::run::{Run, RunCommand, RunEvent};
 use redrive_replay::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
+use redrive_replay::time::TimestampExt;
 
 use super::capacity::TargetCapacity;
 use super::kinds::Kinds;
@@ -122,7 +124,7 @@ pub(crate) fn controls(per_second: u32, batch: u32, window: u32) -> ReplayContro
 pub(crate) struct ModelRun {
     pub(crate) broker: Broker,
     pub(crate) engine: Run,
-    pub(crate) now: Duration,
+    pub(crate) now: Timestamp,
     pub(crate) controls: ReplayControls,
     count: u32,
     /// The largest window so far, which bounds the duplicates of one crash.
@@ -131,7 +133,7 @@ pub(crate) struct ModelRun {
     losses: u32,
     limits: Limits,
     variant: RunVariant,
-    held: BTreeMap<(u16, u64), Duration>,
+    held: BTreeMap<(u16, u64), Timestamp>,
     /// The longest time that any message was held.
     pub(crate) longest: Duration,
 }
@@ -160,7 +162,7 @@ impl ModelRun {
         limits: Limits,
         variant: RunVariant,
     ) -> Self {
-        let now = Duration::from_secs(1_800_000_000);
+        let now = Timestamp::constant(1_800_000_000, 0);
         let mut broker = Broker::new(count, kinds);
         // An exact plan applies the limit itself: it permits only its first messages.
         let selected = (0..count).filter(|id| !kinds.is_unselected(*id));
@@ -206,7 +208,7 @@ impl ModelRun {
         self.held.retain(|key, _| held.contains(key));
         for key in held {
             let since = *self.held.entry(key).or_insert(self.now);
-            self.longest = self.longest.max(self.now - since);
+            self.longest = self.longest.max(self.now.elapsed_since(since));
         }
         let window = u64::from(self.widest);
         assert!(self.broker.most_flying <= window, "{} under way", self.broker.most_flying);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::settings::RunRamp;
+use redrive_replay::time::TimestampExt;
 
 use super::kinds::Kinds;
 use super::properties::{ModelRun, controls, unlimited};
@@ -47,6 +48,6 @@ fn ramp_does_not_restart_after_a_requeue() {
     let began = run.now;
     assert_eq!(run.finish(), ReplayOutcome::Completed);
     // 30 in the first 20 seconds, and 170 at four a second.
-    let took = run.now - began;
+    let took = run.now.elapsed_since(began);
     assert!(took < Duration::from_secs(65), "{took:?}");
 }

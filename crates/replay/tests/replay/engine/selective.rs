@@ -1,8 +1,8 @@
 //! When a run that leaves most messages in the queue replaces or cancels its consumer.
 
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
+use jiff::Timestamp;
 use redrive_replay::engine::{
     DeliveredMessage, EngineCommand, EngineEvent, EngineOptions, MessageAction, ReadExtent, Tag,
 };
@@ -22,9 +22,9 @@ fn open(planned: u64, requeued: u64) -> Run {
         requeued,
         ..EngineOptions::default()
     };
-    let mut engine = setup.into_run(options, false, Duration::ZERO);
-    engine.step([RunEvent::Tick], Duration::ZERO);
-    engine.step([RunEvent::from(EngineEvent::Opened { ready: 1_000 })], Duration::ZERO);
+    let mut engine = setup.into_run(options, false, Timestamp::UNIX_EPOCH);
+    engine.step([RunEvent::Tick], Timestamp::UNIX_EPOCH);
+    engine.step([RunEvent::from(EngineEvent::Opened { ready: 1_000 })], Timestamp::UNIX_EPOCH);
     engine
 }
 
@@ -41,7 +41,7 @@ fn deliver(engine: &mut Run, channel: u16, numbers: RangeInclusive<u64>) -> Vec<
             decision,
         )))
     });
-    engine.step(events, Duration::ZERO)
+    engine.step(events, Timestamp::UNIX_EPOCH)
 }
 
 fn starts_consumer(commands: &[RunCommand]) -> bool {

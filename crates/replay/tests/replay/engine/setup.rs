@@ -1,7 +1,6 @@
 //! Creates a run with one part, and reads its state.
 
-use std::time::Duration;
-
+use jiff::Timestamp;
 use redrive_replay::engine::EngineOptions;
 use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome, RunEnd};
 use redrive_replay::evidence::Evidence;
@@ -22,7 +21,7 @@ impl RunSetup {
     }
 
     /// The run observes only the depths of the queues.
-    pub(crate) fn into_run(self, options: EngineOptions, needs_permit: bool, now: Duration) -> Run {
+    pub(crate) fn into_run(self, options: EngineOptions, needs_permit: bool, now: Timestamp) -> Run {
         let Self { limits, controls, checkpoint } = self;
         let facts = PartFacts {
             reaches_consumers: true,

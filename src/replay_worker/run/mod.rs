@@ -237,9 +237,10 @@ impl Worker {
                 &why,
             ))));
         }
-        let refusal = start::refuse_originals(&self.task.plan, &*transfer)
-            .or_else(|| start::refuse_other_subject(&self.task.plan, &*transfer));
-        if let Some(why) = refusal.or_else(|| start::refuse_other_framework(&self.task.plan)) {
+        let change = start::refuse_other_subject(&self.task.plan, &*transfer)
+            .or_else(|| start::refuse_other_framework(&self.task.plan))
+            .map(|why| format!("{why}: make a new replay"));
+        if let Some(why) = start::refuse_originals(&self.task.plan, &*transfer).or(change) {
             tracing::warn!(why, "the replay can't continue");
             return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Failed(why)).await));
         }

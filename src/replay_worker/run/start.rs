@@ -65,7 +65,7 @@ pub(super) fn refuse_originals(plan: &WorkerPlan, transfer: &dyn Transfer) -> Op
 /// Other headers could select other messages than the plan has counted, or assign them to another work queue. This also
 /// ends a run that has started.
 pub(super) fn refuse_other_framework(plan: &WorkerPlan) -> Option<String> {
-    let why = "the pipeline's frameworkHeaders have changed since the plan was made: make a new replay";
+    let why = "the pipeline's frameworkHeaders have changed since the plan was made";
     (plan.shown.framework_hash != plan.run.frameworks.custom_hash()).then(|| why.to_owned())
 }
 
@@ -73,7 +73,7 @@ pub(super) fn refuse_other_framework(plan: &WorkerPlan) -> Option<String> {
 pub(super) fn refuse_other_subject(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
     let current = transfer.facts().subject.as_ref()?;
     let planned = plan.shown.facts().subject.clone().map(DeliveredSubject::from);
-    let why = "the pipeline's replaySubject has changed since the plan was made: make a new replay";
+    let why = "the pipeline's replaySubject has changed since the plan was made";
     (planned.as_ref() != Some(current)).then(|| why.to_owned())
 }
 
@@ -81,9 +81,10 @@ fn compare_routes(current: &[String], planned: &[String], words: BrokerWords) ->
     let current = Vec::from_iter(current.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)));
     (current != planned).then(|| {
         format!(
-            "the target reaches different {queues} than when the plan was made ({} and not {}): make a new replay",
+            "the target reaches different {queues} than when the plan was made ({} and not {})",
             current.join(", "),
-            planned.join(", ")
-        , queues = words.queues)
+            planned.join(", "),
+            queues = words.queues
+        )
     })
 }

@@ -89,7 +89,7 @@ pub(crate) struct InspectReport {
     pub(crate) causes_at_least: bool,
     pub(crate) counts: Vec<CountsBy>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    /// The first messages in queue order, under their released name.
+    /// The first messages in queue order.
     pub(crate) oldest: Vec<MessageSample>,
     /// Whether the queue was read without its lock, because the user may not take it.
     #[serde(skip)]

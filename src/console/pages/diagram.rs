@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use redrive_replay::words::capitalized;
 
-use super::parts::{ago, number, plain_text, seconds, split_words};
+use super::parts::{ago, number, seconds, split_words};
 use crate::actions::leased_read::mark_count;
 use crate::console::filter::MessageFilter;
 use crate::resources::conditions::PipelineCondition;
@@ -81,7 +81,7 @@ pub(super) fn problems(pipeline: &RetryPipeline) -> Markup {
     html! {
         @for (kind, status, tone) in PROBLEMS {
             @if let Some(found) = super::parts::condition(pipeline, kind).filter(|found| found.status == status && shown.insert(&found.message)) {
-                p class={ "notice " (tone) } { b { (split_words(&found.reason)) ": " } (plain_text(&found.message)) }
+                p class={ "notice " (tone) } { b { (split_words(&found.reason)) ": " } (found.message) }
             }
         }
         @if let Some(drift) = drift {

@@ -16,7 +16,7 @@ use redrive_topology::routes::notes::list_names;
 use super::activity::{RETRYING, after_release, first_seen, last_seen, new_mark};
 use super::charts::depth_trend;
 use super::opened_queues::OpenedCauses;
-use super::parts::{MAX_ERROR, badge, command, counted, number, pattern, plain_text, readiness};
+use super::parts::{MAX_ERROR, badge, command, counted, number, pattern, readiness};
 use super::recovery;
 use crate::actions::leased_read::mark_count;
 use crate::actions::overview::{
@@ -256,7 +256,7 @@ fn expiry(bound: Option<String>) -> Markup {
 }
 
 fn why_not_read(why: Option<&str>) -> Markup {
-    html! { @if let Some(why) = why { small { "No current causes: " (plain_text(why)) "." } } }
+    html! { @if let Some(why) = why { small { "No current causes: " (why) "." } } }
 }
 
 /// Only a pipeline's rules say who may read the messages of a queue.

@@ -7,7 +7,6 @@ use redrive_topology::names;
 
 use crate::actions::plan_listing::ListedMessage;
 use crate::resources::conditions::{PipelineCondition, ReplayReason};
-use crate::resources::field_phrase::FieldPhrase;
 use crate::resources::{Condition, ReplayOperation, RetryPipeline, Time};
 
 /// The longest error in a table, in characters.
@@ -70,11 +69,6 @@ pub(super) fn split_words(reason: &str) -> String {
         _ => letter.to_string(),
     });
     spaced.collect()
-}
-
-/// Replaces the field names in a status message with wording for the console.
-pub(super) fn plain_text(message: &str) -> String {
-    FieldPhrase::reword_message(message)
 }
 
 pub(super) fn operation_badge(operation: ReplayOperation) -> Markup {

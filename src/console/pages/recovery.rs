@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::parts::{ago, badge, date, figure, number, plain_text, seconds, split_words};
+use super::parts::{ago, badge, date, figure, number, seconds, split_words};
 use crate::actions::recovery_label::recovery_label;
 use crate::resources::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
@@ -37,7 +37,7 @@ pub(super) fn section(pipeline: &RetryPipeline) -> Markup {
         section.card #recovery {
             div.heading { h2 { "Recovery" } span { (badges(pipeline)) } }
             @if let Some(warning) = status.staleness(Timestamp::now()) { p.notice.warn { b { "Warning: " } (warning) } }
-            p { b { (split_words(&status.reason)) ": " } (plain_text(&status.message)) }
+            p { b { (split_words(&status.reason)) ": " } (status.message) }
             @if let Some(breaker) = status.circuit_breaker.as_ref().filter(|one| one.state != BreakerState::Closed) {
                 p.notice.warn {
                     b { "Circuit breaker: " (split_words(&format!("{:?}", breaker.state)).to_lowercase()) ", " (ago(Some(seconds(&breaker.since)))) ": " }

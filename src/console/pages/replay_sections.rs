@@ -10,7 +10,7 @@ use redrive_topology::finding_code::FindingCode;
 use redrive_topology::names::span;
 use serde_json::{Value, json};
 
-use super::parts::{ago, command, counted, date, facts, figure, number, plain_text, seconds, split_words};
+use super::parts::{ago, command, counted, date, facts, figure, number, seconds, split_words};
 use super::replay_result;
 use crate::actions::approve::has_unmapped_requester;
 use crate::actions::audit::{needs_stream, read_records};
@@ -115,7 +115,7 @@ pub(super) fn progress(replay: &DlqReplay, words: BrokerWords) -> Markup {
             p #message { @if is_unstarted { "The plan is ready, and no " (words.message) " was " (operation.participle(words)) ". Read the plan, then start the " (operation.noun()) "." }
             @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No " (words.message) " was " (operation.participle(words)) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
             @else {
-                (plain_text(replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message)))
+                (replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message))
             } }
             @if let Some(time) = next_test(replay) {
                 p.notice.warn { b { "Next test at " (date(Some(seconds(time)))) ". " } "If the consumer is fixed, choose Test now." }

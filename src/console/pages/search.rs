@@ -16,7 +16,7 @@ use redrive_topology::routes::roles::RouteRole;
 use super::activity::SelectedActivity;
 use super::layout::PageRefresh;
 use super::leased_read;
-use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
+use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number};
 use super::replay::path_of;
 use super::suggested_pace::SuggestedPace;
 use crate::actions::leased_read::mark_count;
@@ -168,7 +168,7 @@ impl QueueSearch {
             p.notice.warn {
                 b { "This page may be out of date: " }
                 "it shows the last read (" (self.age()) "), and some of its " (words.messages) " may have left the " (words.queue) "."
-                @if let NextScan::Failed(why) = next { " The " (words.queue) " can't be read now: " (plain_text(&why.to_string())) }
+                @if let NextScan::Failed(why) = next { " The " (words.queue) " can't be read now: " (why) }
             }
         } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(())) && self.followed_change(progress).is_none()) {
             p.notice.warn { b { "This page may be out of date: " } @match change {

@@ -151,7 +151,6 @@ fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&AuditAd
         format!("--uid={}", replay.uid().unwrap_or_default()),
         format!("--connection={MOUNT}/connection"),
     ];
-    // The image of an earlier version refuses this flag. It would otherwise move messages that are not planned.
     if has_binding_plan(replay) {
         arguments.push(format!("--plan={MOUNT}/{}/{}", PLAN_FILE.0, PLAN_FILE.1));
     }
@@ -172,7 +171,6 @@ fn pod(template: &JobTemplate, arguments: &[String], directories: &[&str], secre
         |directory| json!({"name": directory, "mountPath": format!("{MOUNT}/{directory}"), "readOnly": true}),
     );
     let environment = template.environment.iter().map(|(name, value)| json!({"name": name, "value": value}));
-    // An environment variable, because the image of an earlier version would refuse an unknown flag.
     let memory = format!("{}Mi", template.memory);
     let environment = environment.chain([json!({"name": MEMORY, "value": memory})]);
     let is_unpublished =

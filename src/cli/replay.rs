@@ -296,11 +296,7 @@ pub(super) struct ReplayArguments {
 
 impl ReplayArguments {
     fn text_length(&self) -> TextLength {
-        match (self.details, stdout().is_terminal()) {
-            (false, true) => TextLength::Brief,
-            (false, false) if self.is_direct() => TextLength::Short,
-            _ => TextLength::Whole,
-        }
+        if !self.details && stdout().is_terminal() { TextLength::Brief } else { TextLength::Whole }
     }
 
     fn screen(&self, replay: &DlqReplay, capabilities: Capabilities) -> Screen {

@@ -45,10 +45,6 @@ pub(super) struct ReplayWorkerArguments {
     #[arg(long, value_name = "FILE")]
     plan: Option<PathBuf>,
 
-    /// Without effect: earlier versions passed it.
-    #[arg(long = "lease-namespace", hide = true)]
-    _lease_namespace: Option<String>,
-
     /// The directory with the audit stream's connection.
     #[arg(long, value_name = "DIRECTORY", requires = "audit_vhost")]
     audit: Option<PathBuf>,

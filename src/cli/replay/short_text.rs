@@ -27,8 +27,6 @@ const ROUTINE_FINDINGS: [FindingCode; 3] =
 pub(super) enum TextLength {
     #[default]
     Whole,
-    /// Keeps all counts on lines of their own, which scripts read.
-    Short,
     /// For a terminal. It leaves out the selection and the pace that the user has typed.
     Brief,
 }
@@ -48,10 +46,10 @@ impl ReplayText {
         let mut out = match self.length {
             TextLength::Whole => return text::plan_with_causes(replay, plan, &self.causes, capabilities),
             TextLength::Brief if is_ordinary(replay, plan) => brief_overview(replay, plan, capabilities),
-            TextLength::Brief | TextLength::Short => text::overview(replay, plan, capabilities),
+            TextLength::Brief => text::overview(replay, plan, capabilities),
         };
         // The command may have derived it.
-        if let Some(deadline) = replay.spec.deadline.filter(|_| self.length == TextLength::Brief) {
+        if let Some(deadline) = replay.spec.deadline {
             row(&mut out, "Deadline", &deadline.to_string());
         }
         if self.lacks_start_time {
@@ -69,8 +67,7 @@ impl ReplayText {
         if self.causes.is_empty() {
             out.extend(text::error_text_hint(replay));
         }
-        let shows_times =
-            self.length == TextLength::Brief && rows.iter().all(|row| row.period.last_seen.is_some());
+        let shows_times = rows.iter().all(|row| row.period.last_seen.is_some());
         let is_relevant = |finding: &&StoredFinding| match finding.code {
             // The times of the causes show the same.
             StoredCode::Known(FindingCode::StillFailing) => !shows_times || rows.len() > MAX_CAUSES,

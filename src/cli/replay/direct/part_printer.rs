@@ -149,7 +149,7 @@ impl PartObserver for PartPrinter<'_> {
                     format!("If {} were lost, only that file has them. To restore all:\n", words.messages)
                 }
                 TextLength::Brief => "To restore the originals:\n".to_owned(),
-                TextLength::Short | TextLength::Whole => format!(
+                TextLength::Whole => format!(
                     "The originals are in {}. To put them back into the {}:\n",
                     text::clean(&file),
                     words.queue

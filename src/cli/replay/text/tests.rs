@@ -288,7 +288,7 @@ fn plans_list_the_variants_of_a_cause_and_account_for_all_its_messages() {
     let replay = replay(json!({}), json!({"plan": plan}));
     for text in [
         plan_of(&replay),
-        ReplayText { length: TextLength::Short, ..ReplayText::default() }.plan(
+        ReplayText { length: TextLength::Brief, ..ReplayText::default() }.plan(
             &replay,
             replay.plan().unwrap(),
             Capabilities::RABBITMQ,

@@ -214,9 +214,20 @@ pub(crate) async fn complete_plan(
     if is_discard {
         shown.colliding_ids = 0;
     }
-    let Some(CountedSelection { counter, coverage }) = counted else {
-        return Ok(NewPlan { shown, messages: None });
-    };
+    Ok(match counted {
+        Some(counted) => bind_plan(shown, counted, run, check, words),
+        None => NewPlan { shown, messages: None },
+    })
+}
+
+/// Adds the duration and the gaps of the read, and binds the plan to its messages or groups.
+fn bind_plan(
+    mut shown: ReplayPlan,
+    CountedSelection { counter, coverage }: CountedSelection,
+    run: &RunSettings,
+    check: &dyn PlanCheck,
+    words: BrokerWords,
+) -> NewPlan {
     shown.expected_duration =
         shown.expected_duration.map(|paced| add_guard_waits(paced, run, check, &counter));
     shown.add_findings(check_deadline(run, &shown, words));
@@ -224,11 +235,11 @@ pub(crate) async fn complete_plan(
     if let Some(names) = counter.groups.planned_names() {
         let groups = counter.groups.to_stored_list();
         shown.bind_to_groups(&groups, &names);
-        return Ok(NewPlan { shown, messages: Some(Arc::new(groups)) });
+        return NewPlan { shown, messages: Some(Arc::new(groups)) };
     }
-    let messages = counter.planned_messages(limits.messages);
+    let messages = counter.planned_messages(run.limits.messages);
     shown.bind_to(messages.as_ref(), words);
-    Ok(NewPlan { shown, messages: messages.map(Arc::new) })
+    NewPlan { shown, messages: messages.map(Arc::new) }
 }
 
 /// The hash includes the hidden findings too, so that approvals stay valid across an upgrade.

@@ -50,3 +50,25 @@ impl LeftOutRecords {
         texts.into_iter().filter_map(|(code, text)| Some(Finding::warning(code, text?))).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kafka::record::RecordPosition;
+    use crate::keys::state::NewerRecord;
+
+    #[test]
+    fn outdated_and_unknown_records_are_reported_separately() {
+        let codes = |records: &LeftOutRecords| {
+            Vec::from_iter(records.findings().into_iter().map(|finding| finding.code))
+        };
+        let mut records = LeftOutRecords::default();
+        records.add(KeyState::Current);
+        assert_eq!(codes(&records), []);
+        records.add(KeyState::Unknown(UnknownReason::Expired));
+        assert_eq!(codes(&records), [FindingCode::OutdatedUnknown]);
+        let position = RecordPosition { partition: 0, offset: 7 };
+        records.add(KeyState::Outdated(NewerRecord { position, timestamp: 0, is_tombstone: false }));
+        assert_eq!(codes(&records), [FindingCode::OutdatedLeftOut, FindingCode::OutdatedUnknown]);
+    }
+}

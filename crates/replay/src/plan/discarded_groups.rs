@@ -48,3 +48,39 @@ impl DiscardedGroups {
             .then(|| Finding::warning(FindingCode::GroupPartlyDiscarded, message))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    /// A group of `seen` messages, of which the discard takes the first ones, and a group that it leaves.
+    fn groups(seen: u64, discarded: u64) -> DiscardedGroups {
+        let mut groups = DiscardedGroups::default();
+        (0..seen).for_each(|number| groups.add("affected".to_owned(), number < discarded));
+        groups.add("other".to_owned(), false);
+        groups
+    }
+
+    #[rstest]
+    #[case::nothing(3, 0, false, false)]
+    #[case::whole_group(3, 3, false, false)]
+    #[case::part_of_a_group(3, 2, false, true)]
+    #[case::group_with_unseen_messages(VISIBLE_MESSAGES, VISIBLE_MESSAGES, false, true)]
+    #[case::unseen_messages_are_included(VISIBLE_MESSAGES, VISIBLE_MESSAGES, true, false)]
+    fn discard_that_can_leave_a_part_of_a_group_gets_a_warning(
+        #[case] seen: u64,
+        #[case] discarded: u64,
+        #[case] covers_unseen: bool,
+        #[case] has_warning: bool,
+    ) {
+        assert_eq!(groups(seen, discarded).finding(seen + 1, false, covers_unseen).is_some(), has_warning);
+    }
+
+    #[test]
+    fn limit_or_message_without_a_known_group_can_split_any_group() {
+        assert!(groups(3, 3).finding(4, true, false).is_some());
+        assert!(groups(3, 3).finding(5, false, false).is_some());
+    }
+}

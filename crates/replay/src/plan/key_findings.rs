@@ -122,3 +122,57 @@ impl KeyFindings<'_> {
         Some(Finding::error(FindingCode::TargetCompacted, message))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+    use crate::keys::UnknownReason;
+
+    fn counts(change: fn(&mut KeyCounts)) -> KeyCounts {
+        let mut counts = KeyCounts::default();
+        counts.selected = 5;
+        change(&mut counts);
+        counts
+    }
+
+    fn of_replay(counts: &KeyCounts) -> KeyFindings<'_> {
+        let selector = OutdatedSelector::Exclude;
+        KeyFindings { counts, selector, names: SettingNames::Fields, is_automatic: false, is_replay: true }
+    }
+
+    fn summarize(findings: &[Finding]) -> String {
+        Vec::from_iter(findings.iter().map(|finding| format!("{:?} {}", finding.severity, finding.code)))
+            .join(", ")
+    }
+
+    #[rstest]
+    #[case(counts(|_| {}), "", "")]
+    #[case(counts(|counts| counts.outdated = 1), "Warning Outdated", "Info Outdated")]
+    #[case(counts(|counts| counts.unknown = [(UnknownReason::Expired, 1)].into()), "Info OutdatedUnknown", "")]
+    #[case(counts(|counts| counts.redirected = 1), "Warning OutdatedInTarget", "")]
+    #[case(counts(|counts| counts.overtaking = 1), "Warning EarlierRecordLeft", "")]
+    #[case(counts(|counts| counts.copies = 1), "Warning RecordCopies", "")]
+    fn risks_of_keys_are_warnings_only_if_consumers_get_the_records(
+        #[case] counts: KeyCounts,
+        #[case] for_replay: &str,
+        #[case] for_discard: &str,
+    ) {
+        assert_eq!(summarize(&of_replay(&counts).list()), for_replay);
+        assert_eq!(summarize(&KeyFindings { is_replay: false, ..of_replay(&counts) }.list()), for_discard);
+    }
+
+    /// Without a finding, the refusal of the compacted target stays.
+    #[rstest]
+    #[case(counts(|_| {}), "Info TargetCompacted")]
+    #[case(counts(|counts| counts.outdated = 1), "Error TargetCompacted")]
+    #[case(counts(|counts| counts.unknown = [(UnknownReason::Forbidden, 1)].into()), "Error TargetCompacted")]
+    #[case(counts(|counts| counts.unchecked_in_target = 1), "")]
+    fn compacted_target_takes_only_records_that_are_known_to_be_current(
+        #[case] counts: KeyCounts,
+        #[case] wanted: &str,
+    ) {
+        assert_eq!(summarize(of_replay(&counts).check_compacted_target("orders").as_slice()), wanted);
+    }
+}

@@ -1,3 +1,5 @@
+mod risks;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

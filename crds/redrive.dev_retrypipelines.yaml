@@ -2475,7 +2475,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   notRead:
-                    description: Why the queue can't be declared or read.
+                    description: Why the queue can't be read.
                     maxLength: 1024
                     type: string
                 type: object

@@ -120,6 +120,7 @@ pub(crate) struct Context {
     pub(crate) delivery_counts: delivery_counts::DeliveryCounts,
     pub(crate) consumer_verdicts: consumer_verdicts::ConsumerVerdicts,
     pub(crate) unlisted_bindings: retry_pipeline::UnlistedBindings,
+    pub(crate) originals_requests: retry_pipeline::OriginalsRequests,
     pub(crate) backoff: backoff::ReconcileBackoff,
     pub(crate) events: events::EventPublisher,
     pub(crate) reported: retry_pipeline::Reported,
@@ -312,6 +313,7 @@ fn context(
     };
     let pipeline_clients = pipeline_clients::PipelineClients::new(guard.clone(), term.clone());
     let collector_tasks = collector_tasks::CollectorTasks::new(term.clone(), shutdown.clone());
+    let originals_requests = retry_pipeline::OriginalsRequests::new(triggers.clone());
     let vhosts = vhost::VhostWorkers::new(vhost::VhostWorkerContext {
         guard,
         broker_events: broker_events.clone(),
@@ -337,6 +339,7 @@ fn context(
         delivery_counts: delivery_counts::DeliveryCounts::default(),
         consumer_verdicts: consumer_verdicts::ConsumerVerdicts::default(),
         unlisted_bindings: retry_pipeline::UnlistedBindings::default(),
+        originals_requests,
         store,
         backoff: backoff::ReconcileBackoff::default(),
         events: events::EventPublisher::new(client),

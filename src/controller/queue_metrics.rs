@@ -61,7 +61,8 @@ impl QueueMetrics {
                 filled: None,
             })
         };
-        let numbers = desired.queues.iter().filter_map(numbers).collect();
+        let routed = desired.queues.iter().filter(|wanted| !wanted.role.is_auxiliary());
+        let numbers = routed.filter_map(numbers).collect();
         self.replace(&pipeline.identity.uid, numbers);
     }
 
@@ -108,6 +109,10 @@ fn max_length(pipeline: &Pipeline, role: &QueuePurpose) -> Option<i64> {
     match role {
         QueuePurpose::Source => pipeline.spec.source.max_length,
         QueuePurpose::DeadLetter => pipeline.spec.dead_letter.max_length,
-        QueuePurpose::Retry { .. } | QueuePurpose::Quarantine(_) | QueuePurpose::ParkingLot => None,
+        QueuePurpose::Retry { .. }
+        | QueuePurpose::Quarantine(_)
+        | QueuePurpose::ParkingLot
+        | QueuePurpose::Originals
+        | QueuePurpose::RecentErrors => None,
     }
 }

@@ -1,4 +1,4 @@
-//! Keeps each pipeline's queue of recent errors declared, and reports its causes while messages are retrying.
+//! Reports the causes in each pipeline's queue of recent errors while messages are retrying.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,16 +23,16 @@ use crate::resources::{RecentCause, RecentErrors, RetryPipeline, Time};
 /// A check reads only in-memory state.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const READ_INTERVAL: Duration = Duration::from_secs(15);
-/// The queue expires an hour after its last use.
-const DECLARE_INTERVAL: Duration = Duration::from_mins(10);
+/// An existing queue can have the argument `x-expires`, and is then deleted an hour after its last read.
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_mins(10);
 const PARALLEL_UPDATES: usize = 4;
 
-/// When the next update of a pipeline may begin, and when it must declare the queue.
+/// When the next update of a pipeline may begin, and when it must keep the queue from expiring.
 #[derive(Clone, Copy)]
 struct UpdateSchedule {
     /// `None` during an update.
     update: Option<Instant>,
-    declare: Instant,
+    keep_alive: Instant,
 }
 
 pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
@@ -43,8 +43,8 @@ pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
     loop {
         tokio::select! {
             () = shutdown.cancelled() => return,
-            Some((uid, declare)) = updates.next() => {
-                schedules.insert(uid, UpdateSchedule { update: Some(Instant::now() + READ_INTERVAL), declare });
+            Some((uid, keep_alive)) = updates.next() => {
+                schedules.insert(uid, UpdateSchedule { update: Some(Instant::now() + READ_INTERVAL), keep_alive });
             }
             _ = checks.tick() => due = find_due(&context, &mut schedules),
         }
@@ -53,7 +53,7 @@ pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
         {
             let Some(schedule) = schedules.get_mut(&uid(&pipeline)) else { continue };
             schedule.update = None;
-            updates.push(Box::pin(update(pipeline, schedule.declare, &context)));
+            updates.push(Box::pin(update(pipeline, schedule.keep_alive, &context)));
         }
     }
 }
@@ -70,9 +70,10 @@ fn find_due(context: &Context, schedules: &mut HashMap<String, UpdateSchedule>) 
             continue;
         }
         let uid = uid(pipeline);
-        let schedule = earlier.remove(&uid).unwrap_or(UpdateSchedule { update: Some(now), declare: now });
-        let has_work =
-            is_reported || schedule.declare <= now || context.queue_metrics.has_retries(&uid) == Some(true);
+        let schedule = earlier.remove(&uid).unwrap_or(UpdateSchedule { update: Some(now), keep_alive: now });
+        let has_work = is_reported
+            || schedule.keep_alive <= now
+            || context.queue_metrics.has_retries(&uid) == Some(true);
         if let Some(time) = schedule.update.filter(|time| *time <= now && has_work && pipeline.is_ready()) {
             due.push((time, pipeline.0.clone()));
         }
@@ -86,9 +87,13 @@ fn reported(pipeline: &RetryPipeline) -> Option<&RecentErrors> {
     pipeline.status.as_ref()?.recent_errors.as_ref()
 }
 
-/// Returns the pipeline's UID, and the time of the next declaration.
-async fn update(pipeline: Arc<RetryPipeline>, mut declare: Instant, context: &Context) -> (String, Instant) {
-    let next = match read(&pipeline, &mut declare, context).await {
+/// Returns the pipeline's UID, and the time of the next read that keeps the queue from expiring.
+async fn update(
+    pipeline: Arc<RetryPipeline>,
+    mut keep_alive: Instant,
+    context: &Context,
+) -> (String, Instant) {
+    let next = match read(&pipeline, &mut keep_alive, context).await {
         Ok(causes) => Some(RecentErrors { causes, not_read: None }).filter(|all| !all.causes.is_empty()),
         Err(ScanError::Broker(BrokerError::InUse { .. })) => reported(&pipeline).cloned(),
         Err(error) => Some(RecentErrors { causes: Vec::new(), not_read: Some(shortened(error.to_string())) }),
@@ -98,33 +103,30 @@ async fn update(pipeline: Arc<RetryPipeline>, mut declare: Instant, context: &Co
     {
         tracing::info!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the recent errors can't be recorded");
     }
-    (uid(&pipeline), declare)
+    (uid(&pipeline), keep_alive)
 }
 
-/// The pipeline's own user declares the queue, because the user for replays may declare none.
+/// The pipeline's own user keeps the queue from expiring, because some brokers let only that user count it.
 async fn read(
     pipeline: &RetryPipeline,
-    declare: &mut Instant,
+    keep_alive: &mut Instant,
     context: &Context,
 ) -> Result<Vec<RecentCause>, ScanError> {
-    let Some(name) = pipeline.recent_errors_queue() else { return Ok(Vec::new()) };
+    if !pipeline.spec.recent_errors {
+        return Ok(Vec::new());
+    }
     let unresolved = |error: &dyn std::error::Error| ScanError::Failed(error.to_string());
     let guard = &context.replays.guard;
-    if *declare <= Instant::now() {
+    if *keep_alive <= Instant::now() {
         let endpoint = fresh_endpoint(pipeline, context).await.map_err(|error| unresolved(&error))?;
-        let broker = BrokerEndpoint::from(endpoint).client(guard.clone());
-        broker.declare_recent_errors(pipeline.spec.vhost(), &name).await?;
-        *declare = Instant::now() + DECLARE_INTERVAL;
+        read_recent_errors(pipeline, &*BrokerEndpoint::from(endpoint).client(guard.clone())).await?;
+        *keep_alive = Instant::now() + KEEP_ALIVE_INTERVAL;
     }
     if context.queue_metrics.has_retries(&uid(pipeline)) == Some(false) {
         return Ok(Vec::new());
     }
     let endpoint = replay_endpoint(pipeline, context, false).await.map_err(|error| unresolved(&error))?;
-    let rows = read_recent_errors(pipeline, &*endpoint.client(guard.clone())).await;
-    if matches!(rows, Err(ScanError::Missing { .. })) {
-        *declare = Instant::now();
-    }
-    Ok(to_status(rows?))
+    Ok(to_status(read_recent_errors(pipeline, &*endpoint.client(guard.clone())).await?))
 }
 
 /// It has no counts and a stable order, so that it changes only with the set of causes.

@@ -87,7 +87,8 @@ async fn check_enough(version: &str) {
             "retention": "14d", "parkingLot": true,
             "quarantine": [{"category": "poison", "reasons": ["delivery_limit"]}],
         },
-        "replayPolicy": {"secretRef": {"name": "rabbit-replay"}},
+        "replayPolicy": {"secretRef": {"name": "rabbit-replay"}, "keepOriginals": true},
+        "recentErrors": true,
         "deletionPolicy": "DeleteIfEmpty",
     });
     world.create_ready("orders", everything).await;
@@ -116,6 +117,7 @@ async fn check_enough(version: &str) {
     })
     .await;
     world.broker.purge(&world.vhost, "orders.queue").await;
+    world.broker.purge(&world.vhost, "orders.queue.redrive.originals").await;
 
     for name in ["client", "orders"] {
         world.delete(name).await;

@@ -7,6 +7,7 @@
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
 mod admission;
+mod auxiliary_queues;
 mod bad_input;
 mod broker_users;
 mod causes;

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::inspect::run;
 use crate::support::amqp::Wire;
 use crate::support::replays::{DLQ, SOURCE, moved};
-use crate::support::world::{World, describe};
+use crate::support::world::{World, describe, inventory};
 use crate::support::{eventually, kubernetes};
 
 /// A file that the release `commit` produced on this broker version.
@@ -143,8 +143,6 @@ async fn pipelines_of_an_older_release_get_only_the_expected_additions(
 }
 
 #[rstest]
-#[case::on_4_3("7f8b5ca", "43")]
-#[case::on_4_0("7f8b5ca", "40")]
 #[case::of_d0c58ec_on_4_3("d0c58ec", "43")]
 #[case::of_d0c58ec_on_4_0("d0c58ec", "40")]
 #[case::of_3b39ebf_on_4_3("3b39ebf", "43")]
@@ -172,6 +170,53 @@ async fn pipelines_of_the_last_release_need_no_write(#[case] commit: &str, #[cas
     }
     assert!(world.proxy.writes().is_empty(), "{:#?}", world.proxy.writes());
     assert_eq!(world.broker.contents(&world.vhost).await, before);
+    world.leave().await;
+}
+
+#[rstest]
+#[case::on_4_3("43", &["kept.queue.redrive.originals"])]
+#[case::on_4_0("40", &[])]
+#[tokio::test]
+async fn pipelines_of_7f8b5ca_get_only_markers_on_their_auxiliary_objects(
+    #[case] version: &str,
+    #[case] originals: &[&str],
+) {
+    const ERRORS: &str = "recovering.queue.redrive.errors";
+    let mut world = World::on(version, "released-markers").await;
+    let names = restore(&mut world, "7f8b5ca", version, stored_pipelines("7f8b5ca", version)).await;
+    for queue in originals {
+        world.broker.fill(&world.vhost, queue, 3).await;
+    }
+    let before = world.broker.contents(&world.vhost).await;
+    // The queue of recent errors and its exchange have the same name.
+    let auxiliary = [originals, &[ERRORS, ERRORS]].concat();
+
+    world.start();
+
+    eventually("the inventories list the auxiliary objects", async || {
+        let mut created = Vec::new();
+        for name in ["kept", "recovering"] {
+            created.extend(inventory(&world.get(name).await, "Created"));
+        }
+        created.retain(|entry| entry.contains(".redrive."));
+        if created.len() == auxiliary.len() { Ok(()) } else { Err(format!("{created:?}")) }
+    })
+    .await;
+    world.looked_at(2).await;
+    for name in &names {
+        world.ready(name).await;
+        world.assert_no_event(name, "Drift").await;
+    }
+    let after = world.broker.contents(&world.vhost).await;
+    assert!(before.iter().all(|line| after.contains(line)));
+    let added = Vec::from_iter(after.iter().filter(|line| !before.contains(line)));
+    let is_marker =
+        |line: &&String| line.contains("redrive.owner") && auxiliary.iter().any(|name| line.contains(name));
+    assert!(added.len() == auxiliary.len() && added.iter().all(is_marker), "{added:#?}");
+    assert_eq!(world.proxy.writes().len(), auxiliary.len(), "{:#?}", world.proxy.writes());
+    for queue in originals {
+        world.until_messages(&[(queue, 3)]).await;
+    }
     world.leave().await;
 }
 

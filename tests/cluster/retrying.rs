@@ -18,15 +18,6 @@ use crate::support::{eventually, kubectl};
 const QUEUE: &str = "orders.queue";
 pub(crate) const ERRORS: &str = "orders.queue.redrive.errors";
 
-pub(crate) async fn until_errors_are_declared(world: &World) {
-    eventually("the queue of recent errors is bound", async || {
-        let bindings = world.broker.get(&["bindings", &world.vhost]).await;
-        let is_bound = bindings.as_array().unwrap().iter().any(|binding| binding["source"] == ERRORS);
-        is_bound.then_some(()).ok_or_else(String::new)
-    })
-    .await;
-}
-
 /// Orders 4710 to 4719 have failed once, and wait for ten minutes.
 async fn with_retrying_orders(purpose: &str, recent_errors: bool) -> (World, Wire) {
     let mut world = World::new(purpose).await;
@@ -81,7 +72,6 @@ fn sample(error: &str, text: &str) -> BasicProperties {
 #[tokio::test]
 async fn recent_errors_name_the_cause_until_no_message_is_retrying() {
     let (world, wire) = with_retrying_orders("retrying-errors", true).await;
-    until_errors_are_declared(&world).await;
     let until_reported = async |summary: Value| {
         eventually("the status has the cause", async || {
             let status =

@@ -76,6 +76,8 @@ pub fn orders() -> PipelineSpec {
         },
         settings: SettingsSpec::Policy { priority: 10 },
         merge_policy: false,
+        keeps_originals: false,
+        has_recent_errors: false,
     }
 }
 

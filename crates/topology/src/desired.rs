@@ -26,11 +26,13 @@
 //!
 //! Each delay has its own queue, because RabbitMQ expires messages only at the head of a queue.
 
+mod auxiliary;
 mod in_use;
 mod queues;
 mod routing;
 mod source;
 
+pub use auxiliary::MAX_ERROR_SAMPLES;
 pub use in_use::{Generations, TemporaryQueues};
 pub use queues::retry_queue;
 use queues::{holding_queue, new_queue};
@@ -64,6 +66,18 @@ pub enum QueuePurpose {
     Quarantine(String),
     /// The parking lot, for long-term storage of dead letters.
     ParkingLot,
+    /// Keeps copies of replayed and discarded messages.
+    Originals,
+    /// Keeps the samples of errors that consumers report.
+    RecentErrors,
+}
+
+impl QueuePurpose {
+    /// Whether the queue is outside the routes of failed messages, so that their guarantees don't depend on it.
+    #[must_use]
+    pub fn is_auxiliary(&self) -> bool {
+        matches!(self, Self::Originals | Self::RecentErrors)
+    }
 }
 
 /// A queue that a pipeline wants.
@@ -189,20 +203,6 @@ pub fn temporary_queue(facts: &BrokerFacts, name: String, group_size: Option<i64
     holding_queue(facts, name, QueueType::Quorum, group_size)
 }
 
-/// The queue for the originals of replays, whose copies have their own expiration. Its dead-letter exchange does not exist,
-/// so that no policy can return an expired copy to a DLQ.
-#[must_use]
-pub fn originals_queue(pipeline: &Pipeline, facts: &BrokerFacts) -> Queue {
-    let dead_letter = &pipeline.spec.dead_letter;
-    let name = names::originals_queue(&pipeline.spec.source.queue);
-    let mut queue = holding_queue(facts, name, dead_letter.kind, dead_letter.group_size);
-    queue.arguments.insert("x-dead-letter-exchange".into(), queue.name.as_str().into());
-    if queue.kind == QueueType::Quorum {
-        queue.arguments.insert("x-dead-letter-strategy".into(), "at-most-once".into());
-    }
-    queue
-}
-
 /// Computes the desired topology of a pipeline.
 #[must_use]
 pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations) -> Desired {
@@ -211,6 +211,7 @@ pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations
         builder.external_queues();
         builder.parking_lot();
         builder.replays();
+        builder.originals();
         return builder.desired;
     }
     builder.holding_queues();
@@ -224,6 +225,8 @@ pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations
     builder.source();
     builder.replays();
     builder.user_side();
+    builder.originals();
+    builder.recent_errors();
     builder.desired
 }
 

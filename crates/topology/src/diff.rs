@@ -28,7 +28,7 @@ use super::ownership::{self, Inventory, ObjectRecord, PipelineMarkers, RecordSta
 use super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
 use super::recreation::{self, Recreation};
 use super::validate::Pipeline;
-use super::{generations, removal, temporary_queues, unmarked, upgrades};
+use super::{auxiliary, generations, removal, temporary_queues, unmarked, upgrades};
 
 /// The result of a comparison.
 #[derive(Clone, Debug)]
@@ -80,6 +80,23 @@ impl Diff {
         has_switch
     }
 
+    /// Reduces the change list to the declaration of the queue of originals, which a replay has requested. The next
+    /// comparison finds all other differences.
+    pub fn keep_only_originals_queue(&mut self, context: &ComparisonInput<'_>) {
+        let key = context.pipeline.originals_queue().map(ObjectKey::Queue);
+        let declares_it = |planned: &PlannedStep| {
+            matches!(planned.step, Step::CreateQueue { .. }) && planned.step.object() == key
+        };
+        let steps = std::mem::take(&mut self.plan.steps).into_iter().filter(declares_it).collect();
+        self.plan = Plan { steps, blocked: std::mem::take(&mut self.plan.blocked), ..Plan::default() };
+        self.inventory = context.inventory.clone();
+        if let Some(key) = key.filter(|_| !self.plan.steps.is_empty()) {
+            self.inventory.insert(key, ObjectRecord { state: RecordState::Created, generation: 1 });
+        }
+        declare_owner_exchange(context, &mut self.plan);
+        self.plan.sort();
+    }
+
     /// The inventory to record before the first write: all objects that exist or will be declared. An existing object
     /// gets its final state immediately, because the marker that shows whether it was created or adopted may be lost at
     /// any time.
@@ -87,11 +104,15 @@ impl Diff {
     pub fn intended(&self, before: &Inventory) -> Inventory {
         let declared: BTreeSet<ObjectKey> =
             self.plan.steps.iter().filter_map(|planned| planned.step.object()).collect();
+        let gets_first_marker = |object: &Destination| auxiliary::is_first_marker(object, before);
         let mut intended = before.clone();
         intended
             .retain(|key, record| record.state != RecordState::Deleting || !self.inventory.contains_key(key));
         for (key, record) in &self.inventory {
-            let is_new = declared.contains(key) || matches!(key, ObjectKey::Binding { .. });
+            let is_new = match key.destination() {
+                Some(object) => declared.contains(key) || gets_first_marker(&object),
+                None => declared.contains(key) || matches!(key, ObjectKey::Binding { .. }),
+            };
             let state = match record.state {
                 RecordState::Created if is_new => RecordState::Intended,
                 state => state,
@@ -193,22 +214,7 @@ fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
     upgrades::imitate_default_limit(context, &mut desired);
     upgrades::keep_mirroring(context, &mut desired);
     policies::raise_priority(context, &mut desired);
-    let mut differ = DiffBuilder {
-        context,
-        markers: PipelineMarkers::new(&pipeline.identity),
-        plan: Plan::default(),
-        inventory: inventory.clone(),
-        usable: BTreeSet::new(),
-        unequal: BTreeSet::new(),
-        blocking: BTreeSet::new(),
-        blocking_policies: BTreeMap::new(),
-        is_external_source_missing: false,
-        leaderless: BTreeSet::new(),
-        inflow: Vec::new(),
-        forgotten: Vec::new(),
-        refusals: refusals::RefusedEdits::new(),
-        going: BTreeSet::new(),
-    };
+    let mut differ = DiffBuilder::new(context);
     differ.check_owner();
     differ.contested(&desired);
     differ.refuse_ownership();
@@ -227,8 +233,7 @@ fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
         differ.slots(slots);
     }
     differ.policies(&desired);
-    let obsolete = removal::Obsolete { context, desired: &desired, unequal: &differ.unequal };
-    obsolete.plan(&mut differ.plan, &mut differ.inventory, &mut differ.forgotten);
+    differ.remove_obsolete(&desired);
     differ.bind_inflow();
     (differ, desired)
 }
@@ -258,6 +263,30 @@ struct DiffBuilder<'a> {
 }
 
 impl<'a> DiffBuilder<'a> {
+    fn new(context: &'a ComparisonInput<'a>) -> Self {
+        Self {
+            context,
+            markers: PipelineMarkers::new(&context.pipeline.identity),
+            plan: Plan::default(),
+            inventory: context.inventory.clone(),
+            usable: BTreeSet::new(),
+            unequal: BTreeSet::new(),
+            blocking: BTreeSet::new(),
+            blocking_policies: BTreeMap::new(),
+            is_external_source_missing: false,
+            leaderless: BTreeSet::new(),
+            inflow: Vec::new(),
+            forgotten: Vec::new(),
+            refusals: refusals::RefusedEdits::new(),
+            going: BTreeSet::new(),
+        }
+    }
+
+    fn remove_obsolete(&mut self, desired: &Desired) {
+        let obsolete = removal::Obsolete { context: self.context, desired, unequal: &self.unequal };
+        obsolete.plan(&mut self.plan, &mut self.inventory, &mut self.forgotten);
+    }
+
     fn block(&mut self, by: BlockedBy, object: impl ToString, why: impl Into<String>) {
         self.plan.blocked.push(Blocked { by, object: object.to_string(), why: why.into() });
     }

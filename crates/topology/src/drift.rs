@@ -13,11 +13,11 @@ use super::mismatch::{describe_mismatches, exchange_mismatches, mismatches_in_ro
 use super::model::{Binding, Destination, ObjectKey, Policy};
 use super::names::{self, OWNER_EXCHANGE};
 use super::observed::Observed;
-use super::ownership::marker_ownership;
+use super::ownership::{RecordState, marker_ownership};
 use super::plan::{PlannedStep, Stage, Step};
 use super::spec::SourceOwnership;
 use super::validate::Pipeline;
-use super::{generations, uses};
+use super::{auxiliary, generations, uses};
 
 /// If more markers than this are missing, the owner exchange was probably deleted, and one finding covers them all.
 const FEW_MARKERS: usize = 3;
@@ -117,10 +117,7 @@ impl<'a> Causes<'a> {
         let steps = || comparison.plan.steps.iter();
         let removes =
             |planned: &PlannedStep| matches!(planned.step, Step::DeleteQueue(_) | Step::DeleteExchange(_));
-        let marked = steps().filter_map(|planned| match &planned.step {
-            Step::Mark(marker) => Some(marker.destination.clone()),
-            _ => None,
-        });
+        let marked = without_markers(context, comparison).cloned();
         // An External work queue has no marker.
         let candidates = marked.chain(external_source(context, comparison));
         Self {
@@ -157,6 +154,9 @@ impl<'a> Causes<'a> {
                 !(goes && self.may_be_ours(binding))
             }
             Step::SetPolicy(policy) => !self.only_adapts(policy),
+            Step::CreateExchange { exchange, .. } if exchange.name == OWNER_EXCHANGE => {
+                has_marked_queues(self.context)
+            }
             _ => true,
         }
     }
@@ -201,10 +201,7 @@ impl<'a> Causes<'a> {
 
     /// The findings for missing ownership markers.
     fn markers(&self) -> Vec<ObjectDrift> {
-        let lost = self.steps().filter_map(|planned| match &planned.step {
-            Step::Mark(marker) => Some(&marker.destination),
-            _ => None,
-        });
+        let lost = without_markers(self.context, self.comparison);
         let (bare, unmarked): (Vec<_>, Vec<_>) = lost.partition(|object| self.bare.contains(object));
         let source =
             external_source(self.context, self.comparison).filter(|source| self.bare.contains(source));
@@ -258,6 +255,24 @@ impl<'a> Causes<'a> {
         let lost = lost.filter(|rule| !observed.has_binding(rule)).map(|rule| Step::Bind((*rule).clone()));
         extra.chain(lost).filter_map(|step| undone(&step, |_| true)).collect()
     }
+}
+
+/// The objects that have lost their ownership marker.
+fn without_markers<'a>(
+    context: &'a ComparisonInput<'a>,
+    comparison: &'a Diff,
+) -> impl Iterator<Item = &'a Destination> {
+    let marked = comparison.plan.steps.iter().filter_map(|planned| match &planned.step {
+        Step::Mark(marker) => Some(&marker.destination),
+        _ => None,
+    });
+    marked.filter(|object| !auxiliary::is_first_marker(object, context.inventory))
+}
+
+/// Whether the inventory lists a queue that has had an ownership marker. With an External DLQ, it may list none.
+fn has_marked_queues(context: &ComparisonInput<'_>) -> bool {
+    let mut recorded = context.inventory.iter();
+    recorded.any(|(key, record)| matches!(key, ObjectKey::Queue(_)) && record.state != RecordState::Intended)
 }
 
 /// Whether a step replaces the rule by which released versions route replayed messages. That is an upgrade.

@@ -16,7 +16,7 @@ use super::plan::Stage;
 use super::spec::Mode;
 use super::temporary_queues::{self};
 use super::validate::{Pipeline, Tier};
-use super::{names, upgrades, uses};
+use super::{auxiliary, names, upgrades, uses};
 
 /// The desired topology, with the generations that the inventory records.
 #[must_use]
@@ -39,6 +39,7 @@ pub fn wanted(
     let mut generations = desired::Generations {
         retired: retired(pipeline, observed, inventory),
         temporary_queues: temporary_queues::choose(pipeline, facts, observed, inventory, edited),
+        has_originals_queue: auxiliary::has_originals_queue(pipeline, observed, inventory),
         ..desired::Generations::default()
     };
     // In mode Application the client knows the names, so they must not change.

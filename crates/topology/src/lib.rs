@@ -5,6 +5,7 @@
 //! random number, and knows neither Kubernetes nor HTTP: the same input always gives the same change list. A test
 //! enforces that. The crate is internal: its API can change in any version.
 
+mod auxiliary;
 mod budget;
 pub mod changes;
 mod comparison;

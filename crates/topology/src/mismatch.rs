@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::auxiliary::is_expiry_setting;
 use super::desired::{Desired, DesiredQueue, QueuePurpose};
 use super::model::{Arg, Args, Exchange, PRIORITIES, Queue, QueueType};
 use super::observed::{ObservedExchange, ObservedQueue};
@@ -52,8 +53,16 @@ pub fn queue_mismatches(wanted: &Queue, found: &ObservedQueue) -> Vec<SettingMis
 
 /// Like [`queue_mismatches`], but a classic work queue may have priorities that the spec does not name. In a DLQ or a
 /// retry queue, priorities would break the message order that replays and delays rely on.
+///
+/// The queue of originals keeps the settings that the DLQ had at its declaration, so that no edit recreates it.
 pub(crate) fn mismatches_in_role(wanted: &DesiredQueue, found: &ObservedQueue) -> Vec<SettingMismatch> {
+    if wanted.role == QueuePurpose::Originals {
+        return Vec::new();
+    }
     let mut mismatches = queue_mismatches(&wanted.queue, found);
+    if wanted.role == QueuePurpose::RecentErrors {
+        mismatches.retain(|mismatch| !is_expiry_setting(&wanted.queue.name, &mismatch.key));
+    }
     if wanted.role == QueuePurpose::Source
         && found.kind == QueueType::Classic
         && !wanted.queue.arguments.contains_key(PRIORITIES)
@@ -113,6 +122,7 @@ pub(crate) fn exchange_mismatches(wanted: &Exchange, found: &ObservedExchange) -
     compare(&mut mismatches, "auto_delete", "false", flag(found.auto_delete));
     compare(&mut mismatches, "internal", flag(wanted.internal), flag(found.internal));
     compare_args(&mut mismatches, &wanted.arguments, &found.arguments);
+    mismatches.retain(|mismatch| !is_expiry_setting(&wanted.name, &mismatch.key));
     mismatches
 }
 

@@ -177,11 +177,12 @@ pub fn is_replay_lock(queue: &str) -> bool {
 /// Follows the work queue's name in the queue that keeps its originals.
 const ORIGINALS_SUFFIX: &str = ".redrive.originals";
 
-/// The queue that Redrive declares for the originals of a work queue's replays. Its name is its ownership marker.
+/// The queue that Redrive declares for the originals of a work queue's replays.
 pub fn originals_queue(work_queue: &str) -> String {
     format!("{work_queue}{ORIGINALS_SUFFIX}")
 }
 
+/// Whether the name is that of a queue of originals.
 pub fn is_originals_queue(queue: &str) -> bool {
     queue.ends_with(ORIGINALS_SUFFIX)
 }
@@ -193,9 +194,18 @@ pub fn recent_errors_queue(work_queue: &str) -> String {
     format!("{work_queue}{RECENT_ERRORS_SUFFIX}")
 }
 
+pub(crate) fn is_recent_errors_queue(queue: &str) -> bool {
+    queue.ends_with(RECENT_ERRORS_SUFFIX)
+}
+
+/// The dead-letter exchange of a queue of recent errors. It is never declared.
+pub(crate) fn dropped_samples_exchange(queue: &str) -> String {
+    format!("{queue}.x")
+}
+
 /// Whether Redrive has declared a queue for its own use, so that it is no part of any route.
 pub fn is_auxiliary_queue(queue: &str) -> bool {
-    is_replay_lock(queue) || is_originals_queue(queue) || queue.ends_with(RECENT_ERRORS_SUFFIX)
+    is_replay_lock(queue) || is_originals_queue(queue) || is_recent_errors_queue(queue)
 }
 
 /// A name with `{queue}` for the queue's name, if that occurs in it as a separate word.

@@ -72,6 +72,8 @@ pub struct Pipeline {
     pub pauses_retries: bool,
     /// Whether `pauses_retries` has changed since the last write, so that a difference in the retry rules is no drift.
     pub switches_retries: bool,
+    /// Whether a replay waits for the queue of originals.
+    pub is_originals_queue_requested: bool,
 }
 
 impl Pipeline {
@@ -104,6 +106,20 @@ impl Pipeline {
     pub fn additional_dlqs(&self) -> impl Iterator<Item = String> {
         let templates = self.spec.dead_letter.additional_queues.iter();
         templates.map(|template| template.replace("{queue}", &self.spec.source.queue))
+    }
+
+    /// The name of the queue of originals, if the pipeline keeps them there and the name is short enough.
+    #[must_use]
+    pub fn originals_queue(&self) -> Option<String> {
+        let name = self.spec.keeps_originals.then(|| names::originals_queue(&self.spec.source.queue));
+        name.filter(|name| name.len() <= names::MAX_NAME_BYTES)
+    }
+
+    /// The name of the queue of recent errors and of its exchange, if the pipeline has them and the name is short enough.
+    #[must_use]
+    pub fn recent_errors_queue(&self) -> Option<String> {
+        let name = self.spec.has_recent_errors.then(|| names::recent_errors_queue(&self.spec.source.queue));
+        name.filter(|name| names::dropped_samples_exchange(name).len() <= names::MAX_NAME_BYTES)
     }
 
     /// The quarantine categories that get a queue: the user's, and one for replays.

@@ -18,7 +18,7 @@ pub enum Stage {
     Owner,
     /// Policies of new queues, before those queues are declared.
     Policy,
-    /// DLQ, quarantine queues, parking lot.
+    /// DLQ, quarantine queues, parking lot, queue of originals.
     DeadLetter,
     /// The exchange that leads to the DLQ while no chain is in use.
     Fallback,
@@ -57,6 +57,8 @@ pub enum Stage {
     Unbind,
     /// Bindings that feed a work queue are removed before it is recreated.
     Divert,
+    /// The queue and the exchange of recent errors, which no repair of a route should wait for.
+    RecentErrors,
     /// Deletion of the work queue, or of the policy of an External one, before its dead-letter targets are deleted.
     RemoveSource,
     /// Deletion of drained queues.
@@ -88,6 +90,7 @@ impl Stage {
             Self::Source | Self::Return => "Work queue",
             Self::UserExchange | Self::UserBinding => "Your exchange and bindings",
             Self::Unbind | Self::Divert => "Bindings to remove",
+            Self::RecentErrors => "Recent errors",
             Self::RemoveSource | Self::RemoveQueue | Self::RemoveExchange | Self::RemovePolicy => "Deletions",
         }
     }

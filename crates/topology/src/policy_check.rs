@@ -63,6 +63,8 @@ impl std::fmt::Display for UnsafePolicyKey {
 }
 
 /// The unsafe keys of foreign policies that would apply to a queue. `ours` is Redrive's desired policy for it.
+///
+/// An auxiliary queue has none: samples may be dropped, and each replay checks the queue of its originals.
 #[must_use]
 pub fn dangers(
     owner: &Identity,
@@ -70,6 +72,9 @@ pub fn dangers(
     ours: Option<&Policy>,
     index: &PolicyIndex,
 ) -> Vec<UnsafePolicyKey> {
+    if queue.role.is_auxiliary() {
+        return Vec::new();
+    }
     let subject = Subject::Queue(queue.queue.kind);
     let name = &queue.queue.name;
     let foreign = index.user(name, subject).into_iter().filter(|policy| !is_policy_of(owner, policy));

@@ -59,7 +59,8 @@ pub fn troubles_with_nodes(
     let dying = dying.chain(draining.iter().map(String::as_str));
     let stuck = dying.filter(|name| seen.stuck.contains(*name));
     let stuck = stuck.map(|name| StoredQueueProblem::Stuck.to_trouble(name, None));
-    let all: BTreeSet<&str> = named(|_| true).chain(draining.iter().map(String::as_str)).collect();
+    let all: BTreeSet<&str> =
+        named(|role| !role.is_auxiliary()).chain(draining.iter().map(String::as_str)).collect();
     let unavailable = all.into_iter().filter(|name| seen.unavailable.contains(*name));
     let unavailable =
         unavailable.map(|name| StoredQueueProblem::Unavailable.to_trouble(name, outages.get(name)));

@@ -1,7 +1,7 @@
 //! Deletes the objects that a pipeline does not want any more, and all of them when the pipeline itself is deleted.
 //!
 //! An object is deleted only if inventory and marker agree that the pipeline owns it, it is proven empty, and
-//! nothing routes to it. Adopted objects are released, not deleted.
+//! nothing routes to it. Adopted objects are released, not deleted. The queue of recent errors need not be empty.
 
 mod obsolete;
 mod references;
@@ -11,11 +11,13 @@ use std::collections::BTreeSet;
 pub(crate) use obsolete::{Obsolete, is_replaced, wanted_keys};
 use references::RemovedObjects;
 
+use super::auxiliary;
 use super::model::{Binding, BindingSpec, Destination, ObjectKey};
 use super::names::{self, OWNER_EXCHANGE};
 use super::observed::Observed;
 use super::ownership::{
-    Inventory, MarkerOwnership, ObjectRecord, RecordState, marker_ownership, markers_of, policy_name,
+    Inventory, MarkerOwnership, ObjectRecord, RecordState, is_marked, marker_ownership, markers_of,
+    policy_name,
 };
 use super::pipeline::PipelineNames;
 use super::plan::{Plan, Stage, Step};
@@ -48,26 +50,27 @@ impl Removal<'_> {
             .filter(|(name, _)| self.observed.queues.contains_key(*name))
             .filter(|(name, state)| self.deletes(&Destination::Queue((*name).clone()), *state))
             .map(|(name, _)| name.as_str())
-            .chain(self.originals_queue())
+            .chain(self.unmarked_originals_queue())
             .collect()
     }
 
-    /// It is in no inventory, because the first replay declares it. A pipeline that has declared nothing, such as one in
-    /// a conflict, does not own it.
-    fn originals_queue(&self) -> Option<&str> {
-        let (name, queue) = self.observed.queues.get_key_value(&names::originals_queue(self.source))?;
-        // A user's queue of the same name lacks this argument.
-        queue
-            .arguments
-            .get("x-dead-letter-exchange")
-            .filter(|exchange| **exchange == name.as_str().into())?;
+    /// A queue of originals that Redrive has declared without a marker. A pipeline that has declared nothing, such as one
+    /// in a conflict, does not own it.
+    fn unmarked_originals_queue(&self) -> Option<&str> {
+        let (name, _) = self.observed.queues.get_key_value(&names::originals_queue(self.source))?;
         let is_declared = |record: &ObjectRecord| record.state != RecordState::Intended;
-        (self.inventory.values().any(is_declared) && !self.is_taken_over()).then_some(name)
+        let is_own = auxiliary::is_declared_by_redrive(&Destination::Queue(name.clone()), self.observed)
+            && !is_marked(self.observed, name)
+            && self.inventory.values().any(is_declared)
+            && !self.is_taken_over();
+        is_own.then_some(name)
     }
 
     /// The queues that must be proven empty before anything is deleted: those that would be deleted, and recorded
     /// ones that are unavailable. The broker may not show the marker of a queue whose nodes are down (measured on
     /// 4.0.5, once the other nodes have restarted), and such a queue may still hold messages.
+    ///
+    /// Samples of recent errors are not waited for.
     #[must_use]
     pub fn queues_to_prove(&self) -> Vec<&str> {
         let mut queues = self.queues();
@@ -79,6 +82,16 @@ impl Removal<'_> {
         });
         let down = recorded.filter(|name| self.observed.unavailable.contains(*name));
         queues.extend(down);
+        let recent_errors = names::recent_errors_queue(self.source);
+        let has_only_samples = |name: &str| {
+            name == recent_errors
+                && self
+                    .observed
+                    .queues
+                    .get(name)
+                    .is_some_and(|found| auxiliary::purpose_of(name, found).is_some())
+        };
+        queues.retain(|name| !has_only_samples(name));
         queues.sort_unstable();
         queues.dedup();
         queues
@@ -102,9 +115,7 @@ impl Removal<'_> {
                 others.is_empty() && (self.delete_adopted || !(adopted || state == RecordState::Adopted))
             }
             // A pipeline with an External DLQ has no marker on its only exchange.
-            MarkerOwnership::Unmarked
-                if self.has_one_object_besides_parking_lot() && state != RecordState::Adopted =>
-            {
+            MarkerOwnership::Unmarked if self.has_external_dlq() && state != RecordState::Adopted => {
                 PipelineNames::new(self.source, "").replays().map(Destination::Exchange).as_ref()
                     == Some(object)
             }
@@ -112,9 +123,14 @@ impl Removal<'_> {
         }
     }
 
-    fn has_one_object_besides_parking_lot(&self) -> bool {
-        let parking_lot = ObjectKey::Queue(format!("{}{}", self.source, names::EXTERNAL_PARKING_SUFFIX));
-        self.inventory.keys().filter(|key| **key != parking_lot).count() == 1
+    /// Such a pipeline has one object besides its optional queues and the exchange of their markers.
+    fn has_external_dlq(&self) -> bool {
+        let optional = [
+            ObjectKey::Queue(format!("{}{}", self.source, names::EXTERNAL_PARKING_SUFFIX)),
+            ObjectKey::Queue(names::originals_queue(self.source)),
+            ObjectKey::Exchange(OWNER_EXCHANGE.to_owned()),
+        ];
+        self.inventory.keys().filter(|key| !optional.contains(key)).count() == 1
     }
 
     /// Whether another pipeline has taken over the queues, and with them the bindings and policies.
@@ -221,16 +237,13 @@ impl Removal<'_> {
 
     fn delete_queues(&self, plan: &mut Plan) {
         let going: BTreeSet<&str> = self.queues().into_iter().collect();
-        if let Some(name) = self.originals_queue() {
-            plan.push(Stage::RemoveQueue, Step::DeleteQueue(name.to_owned()));
+        for &name in &going {
+            let stage = if name == self.source { Stage::RemoveSource } else { Stage::RemoveQueue };
+            plan.push(stage, Step::DeleteQueue(name.to_owned()));
         }
         for key in self.inventory.keys() {
-            let ObjectKey::Queue(name) = key else { continue };
-            if going.contains(name.as_str()) {
-                let stage = if name == self.source { Stage::RemoveSource } else { Stage::RemoveQueue };
-                plan.push(stage, Step::DeleteQueue(name.clone()));
-            } else {
-                self.unmark(plan, &Destination::Queue(name.clone()));
+            if matches!(key, ObjectKey::Queue(name) if !going.contains(name.as_str())) {
+                self.unmark(plan, &Destination::Queue(key.name().to_owned()));
             }
         }
     }

@@ -3,6 +3,7 @@
 
 use std::cmp::Reverse;
 
+use super::auxiliary;
 use super::desired::{Desired, QueuePurpose};
 use super::diff::Diff;
 use super::model::ObjectKey;
@@ -23,14 +24,17 @@ pub struct RetiredQueue {
     pub strands_messages: bool,
 }
 
-/// The retired queues that exist, the fullest first.
+/// The retired queues that exist, the fullest first. Auxiliary queues are left out, because they hold only copies.
 #[must_use]
 pub fn list(comparison: &Diff, observed: &Observed) -> Vec<RetiredQueue> {
     let Diff { desired, inventory, plan, recreates, .. } = comparison;
     let is_wanted = |name: &str| desired.queues.iter().any(|queue| queue.queue.name == name);
     let retired = inventory.keys().filter_map(|key| {
         let ObjectKey::Queue(name) = key else { return None };
-        let found = observed.queues.get(name).filter(|_| !is_wanted(name))?;
+        let found = observed
+            .queues
+            .get(name)
+            .filter(|found| !is_wanted(name) && auxiliary::purpose_of(name, found).is_none())?;
         let role = role(desired, name, found);
         let is_emptied = (*recreates && has_replacement_queue(&desired.queues, observed, name))
             || matches!(role, QueuePurpose::Retry { .. })

@@ -61,6 +61,10 @@ pub struct PipelineSpec {
     pub settings: SettingsSpec,
     /// Whether to merge the keys of an External work queue's existing policy.
     pub merge_policy: bool,
+    /// Whether replays keep their originals in the pipeline's own queue of originals.
+    pub keeps_originals: bool,
+    /// Whether consumers report samples of their errors.
+    pub has_recent_errors: bool,
 }
 
 /// Who declares the work queue.

@@ -36,6 +36,12 @@ fn queue_names(pipeline: &Pipeline) -> ObjectUses {
     if pipeline.spec.dead_letter.parking_lot {
         queues.add("deadLetter.parkingLot", names.parking_lot(), false);
     }
+    if let Some(name) = pipeline.originals_queue() {
+        queues.add("replayPolicy.keepOriginals", name, false);
+    }
+    if let Some(name) = pipeline.recent_errors_queue() {
+        queues.add("recentErrors", name, false);
+    }
     for tier in &pipeline.tiers {
         queues.add("retry.naming.template", tier.name.clone(), true);
     }
@@ -50,6 +56,9 @@ fn exchange_names(pipeline: &Pipeline) -> ObjectUses {
     }
     if let Some(name) = names.replays() {
         exchanges.add("source.queue.name", name, false);
+    }
+    if let Some(name) = pipeline.recent_errors_queue() {
+        exchanges.add("recentErrors", name, false);
     }
     if pipeline.has_routing() {
         let chain = [names.rest(), names.dead(), names.ladder(), names.guard(), names.first()];

@@ -211,15 +211,6 @@ pub(crate) trait Broker: QueueObserver {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// Declares the queue of recent errors and its exchange, which have the same name, or postpones their expiry.
-    fn declare_recent_errors<'a>(
-        &'a self,
-        _vhost: &'a str,
-        _name: &'a str,
-    ) -> BoxFuture<'a, Result<(), BrokerError>> {
-        Box::pin(async { Ok(()) })
-    }
-
     /// Connects in order to append messages to a queue. The broker shows the connection as `purpose`.
     fn open_writer<'a>(
         &'a self,

@@ -179,14 +179,6 @@ impl Broker for RabbitMq {
         })
     }
 
-    fn declare_recent_errors<'a>(
-        &'a self,
-        vhost: &'a str,
-        name: &'a str,
-    ) -> BoxFuture<'a, Result<(), BrokerError>> {
-        Box::pin(async move { replay::recent_errors::declare(&self.queue(vhost, name)).await })
-    }
-
     fn open_writer<'a>(
         &'a self,
         vhost: &'a str,

@@ -166,7 +166,7 @@ fn specification(
         replay_policy: None,
         framework_headers: None,
         consumer_selector: None,
-        recent_errors: false,
+        recent_errors: spec.has_recent_errors,
         message_key: None,
         drift_policy: None,
         deletion_policy: None,

@@ -162,7 +162,12 @@ fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observ
     };
     let needs_operator = [
         (manifest.spec.recovery.is_some(), "recovery", "no message is replayed"),
-        (manifest.spec.recent_errors, "recentErrors", "no error is kept"),
+        (manifest.spec.recent_errors, "recentErrors", "no cause is reported"),
+        (
+            planned.pipeline.spec.keeps_originals,
+            "replayPolicy.keepOriginals",
+            "no queue of originals is declared, and replays use their archive",
+        ),
         (manifest.spec.consumer_selector.is_some(), "consumerSelector", "no rollout is seen"),
     ];
     for (_, field, effect) in needs_operator.into_iter().filter(|(is_set, ..)| *is_set) {

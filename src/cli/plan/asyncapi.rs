@@ -96,6 +96,8 @@ fn role(planned: &PlannedPipeline, wanted: &DesiredQueue) -> (String, String) {
         QueuePurpose::Source => ("work", "The work queue."),
         QueuePurpose::DeadLetter => ("dlq", "The dead-letter queue."),
         QueuePurpose::ParkingLot => ("parking", "Dead letters that a user has set aside."),
+        QueuePurpose::Originals => ("originals", "Copies of replayed and discarded messages."),
+        QueuePurpose::RecentErrors => ("errors", "Samples of the errors that consumers report."),
         QueuePurpose::Quarantine(category) => {
             return (format!("quarantine_{category}"), format!("Dead letters of the category {category}."));
         }

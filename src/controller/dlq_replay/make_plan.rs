@@ -63,7 +63,7 @@ pub(super) async fn make_plan(
     let broker = resolve::broker(pipeline, context, failed_before).await;
     let broker = broker.map_err(|error| failure(error.to_string(), true))?;
     if !replay.spec.dry_run {
-        originals::declare_queue(&run, pipeline, context).await?;
+        originals::require_queue(&run, pipeline, &*broker, context).await?;
     }
     let mut may_repeat = true;
     let read = async {

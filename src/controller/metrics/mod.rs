@@ -179,6 +179,8 @@ fn role(role: &QueuePurpose) -> &'static str {
         QueuePurpose::DeadLetter => "dlq",
         QueuePurpose::Quarantine(_) => "quarantine",
         QueuePurpose::ParkingLot => "parking-lot",
+        QueuePurpose::Originals => "originals",
+        QueuePurpose::RecentErrors => "recent-errors",
     }
 }
 

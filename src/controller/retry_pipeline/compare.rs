@@ -104,6 +104,15 @@ pub(super) fn compare(
         applied: pipeline.applied.as_ref(),
     };
     let mut diff = diff(&context);
+    if pipeline.pipeline.is_originals_queue_requested {
+        diff.keep_only_originals_queue(&context);
+        let writes = !diff.plan.steps.is_empty();
+        let state = PipelineState {
+            complete: false,
+            ..pipeline_state(pipeline, &diff, inventory, state, unsupported)
+        };
+        return Comparison { state, diff, writes, drift: Vec::new() };
+    }
     let differences = match context.applied.filter(|_| diff.keeps_applied) {
         Some(applied) => {
             // Steps that undo an unfinished recreation are not repairs.

@@ -15,6 +15,7 @@ mod finalizer;
 mod freshness;
 mod inventory;
 mod obstacle;
+mod originals;
 mod own_objects;
 mod polled;
 mod prepared;
@@ -40,6 +41,7 @@ pub(crate) use connections::run as watch_connections;
 pub(crate) use freshness::{LastWritten, current};
 use kube::runtime::controller::Action;
 use kube::{Resource, ResourceExt};
+pub(crate) use originals::OriginalsRequests;
 use redrive_topology::changes::PipelineObjects;
 use redrive_topology::desired::Desired;
 use redrive_topology::ownership::Inventory;
@@ -171,7 +173,8 @@ async fn resume_retries(object: &Arc<RetryPipeline>, context: &Context) {
     }
 }
 
-/// The resource with the operator's last writes, its finalizer, and a status that belongs to the current broker.
+/// The resource with the operator's last writes, its finalizer, a status that belongs to the current broker, and the
+/// queue of originals in its inventory if a replay has requested that.
 async fn bring_up_to_date(
     object: Arc<RetryPipeline>,
     context: &Context,
@@ -182,7 +185,8 @@ async fn bring_up_to_date(
     if object.spec.suspend || !object.spec.broker.has_topology() {
         return Ok(object);
     }
-    replaced_broker::forget_replaced_broker(object, context).await
+    let object = replaced_broker::forget_replaced_broker(object, context).await?;
+    Box::pin(originals::declare_if_requested(object, context)).await
 }
 
 /// Declares the topology of a pipeline, or repairs it. `inventory` receives the objects that exist so far, even on
@@ -327,8 +331,9 @@ impl Reconciliation<'_> {
                 own
             }),
             is_settled: self.pipeline.settled,
-            is_changed: object.status.as_ref().and_then(|status| status.observed_generation)
-                != object.metadata.generation,
+            is_changed: pipeline.is_originals_queue_requested
+                || object.status.as_ref().and_then(|status| status.observed_generation)
+                    != object.metadata.generation,
             deletes: false,
         };
         let observation = self.context.vhosts.observe(&self.endpoint, object.spec.vhost(), reader).await?;

@@ -45,7 +45,21 @@ impl PreparedPipeline {
         if is_drift || self.pipeline.spec.source.kind == source_type.into() {
             return None;
         }
-        Self::with_source_type(self.object.clone(), &self.pipeline.identity.cluster, source_type).ok()
+        let prepared =
+            Self::with_source_type(self.object.clone(), &self.pipeline.identity.cluster, source_type).ok()?;
+        Some(if self.pipeline.is_originals_queue_requested {
+            prepared.for_originals_queue()
+        } else {
+            prepared
+        })
+    }
+
+    /// The pipeline for a comparison that declares only the queue of originals, even while an edit waits.
+    pub(super) fn for_originals_queue(mut self) -> Self {
+        for pipeline in [&mut self.pipeline].into_iter().chain(&mut self.applied) {
+            pipeline.is_originals_queue_requested = true;
+        }
+        self
     }
 
     fn with_source_type(

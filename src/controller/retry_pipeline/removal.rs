@@ -160,5 +160,5 @@ fn longest_delay(removal: &Removal<'_>) -> i64 {
         }
         _ => None,
     };
-    removal.queues().iter().filter_map(ttl).max().unwrap_or(0)
+    removal.queues_to_prove().iter().filter_map(ttl).max().unwrap_or(0)
 }

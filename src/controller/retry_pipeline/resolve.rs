@@ -139,7 +139,6 @@ impl ResolvedBroker {
         let originals = object.spec.originals_queue();
         let mut names = uses(pipeline);
         names.extend(originals.map(|queue| UsedName::queue("replayPolicy.originalsQueue", &queue)));
-        names.extend(object.recent_errors_queue().map(|queue| UsedName::queue("recentErrors", &queue)));
         check_uses(cluster, object, &names, everything)
     }
 }

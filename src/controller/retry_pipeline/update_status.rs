@@ -225,6 +225,8 @@ fn depth(role: &TopologyRole, name: &str, totals: Totals) -> Option<QueueDepth> 
         TopologyRole::DeadLetter => QueueRole::DeadLetter,
         TopologyRole::Quarantine(_) => QueueRole::Quarantine,
         TopologyRole::ParkingLot => QueueRole::ParkingLot,
+        // Readers of the status take each listed queue for one with the application's messages.
+        TopologyRole::Originals | TopologyRole::RecentErrors => return None,
     };
     // A count that the broker leaves out is unknown, and not zero.
     Some(QueueDepth { role, name: name.to_owned(), ready: totals.ready?, messages: totals.messages })

@@ -32,7 +32,7 @@ pub(crate) struct VhostReader {
     pub(crate) own_objects: Option<OwnObjects>,
     /// Whether the spec was applied before, so that the read checks for drift.
     pub(crate) is_settled: bool,
-    /// Whether the pipeline was created, edited or deleted since its status was written.
+    /// Whether the pipeline was created, edited or deleted since its status was written, or needs a further queue.
     pub(crate) is_changed: bool,
     /// Whether the pipeline is being deleted.
     pub(crate) deletes: bool,

@@ -17,7 +17,7 @@ pub struct RecentErrors {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 5), extend("x-kubernetes-list-type" = "atomic"))]
     pub causes: Vec<RecentCause>,
-    /// Why the queue can't be declared or read.
+    /// Why the queue can't be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub not_read: Option<String>,

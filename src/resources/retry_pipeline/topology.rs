@@ -2,6 +2,7 @@
 
 use kube::ResourceExt;
 use redrive_topology::model::{Arg, QueueType as TopologyQueueType};
+use redrive_topology::names::originals_queue;
 use redrive_topology::spec::{self as topology, Identity};
 use redrive_topology::validate::{Pipeline, Problem, validate};
 
@@ -56,6 +57,8 @@ impl RetryPipelineSpec {
             dead_letter: dead_letter(self),
             settings: self.topology_settings(),
             merge_policy: self.merge_policy,
+            keeps_originals: self.originals_queue() == Some(originals_queue(&self.source.queue.name)),
+            has_recent_errors: self.recent_errors,
         }
     }
 

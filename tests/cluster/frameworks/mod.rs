@@ -21,7 +21,6 @@ use rstest::rstest;
 use serde_json::{Value, json};
 use source::Source;
 
-use crate::retrying::until_errors_are_declared;
 use crate::support::world::{World, condition, describe, merge, message};
 use crate::support::{eventually, eventually_within};
 
@@ -258,7 +257,6 @@ async fn check_managed_queue(name: &'static str) {
         "bindings": [{"exchange": "orders", "routingKey": "#"}],
     });
     world.create_ready("orders", json!({"source": source, "recentErrors": true})).await;
-    until_errors_are_declared(&world).await;
     let app = App::start(&world, &Source::with_sampling_code(name, &source), Release::Broken);
     publish(&world, &app, name).await;
     until_dead_lettered(&world, &app, 3).await;

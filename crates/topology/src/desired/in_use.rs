@@ -1,4 +1,4 @@
-//! Which generations and temporary queues a topology is built with.
+//! The parts of a topology that depend on the existing objects, such as generations and temporary queues.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +13,8 @@ pub struct Generations {
     pub retired: BTreeSet<u32>,
     /// The temporary queues for queues whose names must not change.
     pub temporary_queues: TemporaryQueues,
+    /// Whether the queue of originals is in use. The first replay that keeps originals requests it.
+    pub has_originals_queue: bool,
 }
 
 impl Default for Generations {
@@ -22,6 +24,7 @@ impl Default for Generations {
             chain: 1,
             retired: BTreeSet::new(),
             temporary_queues: TemporaryQueues::default(),
+            has_originals_queue: false,
         }
     }
 }

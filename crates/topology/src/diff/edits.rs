@@ -332,9 +332,11 @@ fn kind_field(role: &QueuePurpose) -> &'static str {
     match role {
         QueuePurpose::Source => "source.queue.type",
         QueuePurpose::Retry { .. } => "retry.queueType",
-        QueuePurpose::DeadLetter | QueuePurpose::Quarantine(_) | QueuePurpose::ParkingLot => {
-            "deadLetter.queueType"
-        }
+        QueuePurpose::DeadLetter
+        | QueuePurpose::Quarantine(_)
+        | QueuePurpose::ParkingLot
+        | QueuePurpose::Originals => "deadLetter.queueType",
+        QueuePurpose::RecentErrors => "recentErrors",
     }
 }
 

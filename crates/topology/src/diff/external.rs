@@ -1,22 +1,26 @@
 //! The comparison of a pipeline whose work queue and DLQ are both External. Its only objects are the exchange for
-//! replays and an optional parking lot. The exchange has no ownership marker, which would need a second exchange.
+//! replays, an optional parking lot and an optional queue of originals. The exchange has no ownership marker, which would
+//! need a second exchange.
 
-use super::super::desired::{self, Desired, Generations};
+use super::super::auxiliary;
+use super::super::desired::{self, Desired, Generations, QueuePurpose};
 use super::super::mismatch::{describe_mismatches, exchange_mismatches};
 use super::super::model::{Destination, ObjectKey};
+use super::super::names::{OWNER_EXCHANGE, originals_queue};
 use super::super::ownership::{
-    Inventory, MarkerOwnership, ObjectRecord, RecordState, marker, marker_ownership,
+    Inventory, MarkerOwnership, ObjectRecord, RecordState, after_deletions, marker, marker_ownership,
+    with_marked,
 };
-use super::super::plan::{Blocked, BlockedBy, Plan, Stage, Step};
+use super::super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
 use super::super::spec::Identity;
-use super::{ComparisonInput, Diff};
+use super::{ComparisonInput, Diff, DiffBuilder};
 
 const MISSING: &str = "does not exist: let its application declare it, or correct its name in the spec";
 const NO_LEADER: &str = "has no leader: start its nodes, or delete the queue if it has never worked";
 
 pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
     let ComparisonInput { pipeline, facts, observed, inventory, contested, .. } = *context;
-    let desired = desired::build(pipeline, facts, &Generations::default());
+    let mut desired = desired::build(pipeline, facts, &Generations::default());
     let mut plan = Plan::default();
     let mut recorded = Inventory::new();
     let missing = compare_parking_lot(context, &desired, &mut plan, &mut recorded);
@@ -32,6 +36,43 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
             plan.blocked.push(blocked(BlockedBy::Missing, &key, MISSING.to_owned()));
         }
     }
+    compare_replay_exchange(context, &desired, &mut plan, &mut recorded);
+    let originals = compare_originals_queue(context);
+    desired.queues.extend(originals.desired.queues);
+    if plan.blocked.is_empty() {
+        plan.steps.extend(originals.plan.steps);
+        plan.blocked = originals.plan.blocked;
+        plan.draining = originals.plan.draining;
+        recorded.extend(originals.inventory);
+        let marks = |planned: &PlannedStep| matches!(planned.step, Step::CreateQueue { .. } | Step::Mark(_));
+        if plan.steps.iter().any(marks) {
+            super::declare_owner_exchange(context, &mut plan);
+        }
+    } else {
+        plan.steps.clear();
+        recorded.clone_from(inventory);
+    }
+    plan.sort();
+    Diff {
+        desired,
+        plan,
+        inventory: recorded,
+        forgotten: Default::default(),
+        missing: missing.into_iter().chain(originals.missing).collect(),
+        keeps_applied: false,
+        recreates: false,
+        undeleted: Default::default(),
+        blocking_policies: Default::default(),
+    }
+}
+
+fn compare_replay_exchange(
+    context: &ComparisonInput<'_>,
+    desired: &Desired,
+    plan: &mut Plan,
+    recorded: &mut Inventory,
+) {
+    let ComparisonInput { observed, inventory, .. } = *context;
     for wanted in &desired.exchanges {
         let key = ObjectKey::Exchange(wanted.exchange.name.clone());
         let found = observed.exchanges.get(key.name());
@@ -49,22 +90,35 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
     for wanted in desired.bindings.iter().filter(|wanted| !observed.has_binding(&wanted.binding)) {
         plan.push(Stage::Return, Step::Bind(wanted.binding.clone()));
     }
-    if !plan.blocked.is_empty() {
-        plan.steps.clear();
-        recorded.clone_from(inventory);
+}
+
+/// Compares only the queue of originals, by the same rules as in any other pipeline.
+fn compare_originals_queue(context: &ComparisonInput<'_>) -> Diff {
+    let ComparisonInput { facts, observed, .. } = *context;
+    let pipeline = &super::takeover::with_previous_owners(context);
+    let key = ObjectKey::Queue(originals_queue(&pipeline.spec.source.queue));
+    let recorded = after_deletions(context.inventory, observed);
+    let mut inventory = with_marked(&recorded, observed, &pipeline.identity);
+    inventory.retain(|recorded, _| *recorded == key);
+
+    let has_originals_queue = auxiliary::has_originals_queue(pipeline, observed, &inventory);
+    let generations = Generations { has_originals_queue, ..Generations::default() };
+    let mut queues = desired::build(pipeline, facts, &generations).queues;
+    queues.retain(|wanted| wanted.role == QueuePurpose::Originals);
+    let desired = Desired { queues, ..Desired::default() };
+
+    // A predecessor's marker shows a takeover only on a queue that this pipeline has had.
+    let inventory_is_own = context.inventory_is_own && recorded.contains_key(&key);
+    let context =
+        ComparisonInput { pipeline, inventory: &inventory, inventory_is_own, applied: None, ..*context };
+    let mut differ = DiffBuilder::new(&context);
+    differ.check_owner();
+    if let Some(wanted) = desired.queues.first() {
+        differ.check_leaders(&desired);
+        differ.queue(&desired, wanted);
     }
-    plan.sort();
-    Diff {
-        desired,
-        plan,
-        inventory: recorded,
-        forgotten: Default::default(),
-        missing: Vec::from_iter(missing),
-        keeps_applied: false,
-        recreates: false,
-        undeleted: Default::default(),
-        blocking_policies: Default::default(),
-    }
+    differ.remove_obsolete(&desired);
+    differ.finish(desired)
 }
 
 /// Declares the parking lot, and returns it if it was lost. An unmarked queue of that name is used as it
@@ -123,10 +177,14 @@ pub(super) fn refuse_edit(context: &ComparisonInput<'_>) -> Option<Blocked> {
     let ComparisonInput { pipeline, observed, inventory, .. } = *context;
     let key = inventory.keys().find(|key| match key {
         ObjectKey::Queue(name) => {
-            observed.queues.contains_key(name) && *name != pipeline.names().parking_lot()
+            observed.queues.contains_key(name)
+                && *name != pipeline.names().parking_lot()
+                && *name != originals_queue(&pipeline.spec.source.queue)
         }
         ObjectKey::Exchange(name) => {
-            observed.exchanges.contains_key(name) && pipeline.names().replays().as_ref() != Some(name)
+            observed.exchanges.contains_key(name)
+                && pipeline.names().replays().as_ref() != Some(name)
+                && name != OWNER_EXCHANGE
         }
         ObjectKey::Policy(name) => observed.policy(name).is_some(),
         ObjectKey::Binding(_) => false,

@@ -1,5 +1,6 @@
 //! Queues and exchanges: whether they exist, match the spec, and are owned by the pipeline.
 
+use super::super::auxiliary;
 use super::super::desired::{Desired, DesiredExchange, DesiredQueue, QueuePurpose};
 use super::super::mismatch::{
     SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, redeclared,
@@ -104,6 +105,10 @@ impl DiffBuilder<'_> {
         if (wanted.role == QueuePurpose::Source && self.is_ownership_refused())
             || self.leaderless.contains(&queue.name)
         {
+            return;
+        }
+        // The broker may hide the bindings of an unavailable queue, and their repair would fail the whole change list.
+        if wanted.role.is_auxiliary() && self.context.observed.unavailable.contains(&queue.name) {
             return;
         }
         if !wanted.declared {
@@ -238,6 +243,7 @@ impl DiffBuilder<'_> {
             MarkerOwnership::Unmarked if !(equal || recorded && is_as_before_edit()) => ObjectOwner::Unequal,
             // Redrive declared it, and was interrupted before it wrote the marker.
             MarkerOwnership::Unmarked if equal && self.context.is_unfinished(&existing.object) => ours(false),
+            MarkerOwnership::Unmarked if auxiliary::is_declared_by_redrive(&existing.object, self.context.observed) => ours(false),
             // Another user deleted and declared it again, or removed the marker: it is used, but Redrive deletes
             // nothing without proof of ownership.
             MarkerOwnership::Unmarked if recorded || self.context.adopt || existing.by_application => ours(true),

@@ -101,13 +101,15 @@ fn lead_to_dead_letter_queue(context: &ComparisonInput<'_>) -> Pipeline {
     pipeline
 }
 
-/// The exchanges and bindings that the edit adds for publishers. They are not held back by the recreation, because
+/// The objects that the edit adds for publishers of messages or samples. They are not held back by the recreation, because
 /// publishers may use them as soon as the pipeline is Ready again.
 pub(super) fn for_publishers(wanted: &[PlannedStep], repairs: &[PlannedStep]) -> Vec<PlannedStep> {
     let adds = |planned: &&PlannedStep| {
         matches!(
             (planned.stage, &planned.step),
-            (Stage::UserExchange, Step::CreateExchange { .. }) | (Stage::UserBinding, Step::Bind(_))
+            (Stage::UserExchange, Step::CreateExchange { .. })
+                | (Stage::UserBinding, Step::Bind(_))
+                | (Stage::RecentErrors, _)
         )
     };
     wanted.iter().filter(adds).filter(|planned| !repairs.contains(planned)).cloned().collect()

@@ -15,7 +15,8 @@ pub fn at_most_once_queues<'a>(desired: &'a Desired, observed: &Observed) -> Vec
         queue.kind != QueueType::Quorum
             || observed.queues.get(&queue.name).is_some_and(|found| found.kind == QueueType::Classic)
     };
-    desired.queues.iter().filter(classic).map(|queue| queue.queue.name.as_str()).collect()
+    let routed = desired.queues.iter().filter(|queue| !queue.role.is_auxiliary());
+    routed.filter(classic).map(|queue| queue.queue.name.as_str()).collect()
 }
 
 /// The queues whose names and arguments an application may rely on: the DLQ, the work queue unless it is External and,
@@ -30,7 +31,10 @@ pub fn client_contract(pipeline: &Pipeline, desired: &Desired, observed: &Observ
         .filter(|queue| match queue.role {
             QueuePurpose::Source | QueuePurpose::DeadLetter => true,
             QueuePurpose::Retry { .. } => application,
-            QueuePurpose::Quarantine(_) | QueuePurpose::ParkingLot => false,
+            QueuePurpose::Quarantine(_)
+            | QueuePurpose::ParkingLot
+            | QueuePurpose::Originals
+            | QueuePurpose::RecentErrors => false,
         })
         .map(|queue| match observed.queues.get(&queue.queue.name) {
             Some(found) if queue.is_shared() || mismatches_in_role(queue, found).is_empty() => {

@@ -12,7 +12,7 @@ use routing::{FoundRouting, FoundRoutingError};
 
 use super::super::effective::Subject;
 use super::super::model::{Destination, Policy, QueueType};
-use super::super::names::OWNER_EXCHANGE;
+use super::super::names::{OWNER_EXCHANGE, recent_errors_queue};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{is_policy_of, policy_name};
 use super::super::pipeline::PipelineNames;
@@ -133,6 +133,7 @@ impl OwnedPipelineReader<'_> {
     ) {
         numbers::read_source(&mut spec.source, &numbers.without(merged));
         spec.mode = retries.mode;
+        spec.has_recent_errors &= retries.mode.has_tiers();
         if let Mode::Native { attempts, .. } = &mut spec.mode {
             *attempts =
                 numbers.get("delivery-limit").unwrap_or(super::super::desired::DEFAULT_DELIVERY_LIMIT);
@@ -189,6 +190,7 @@ impl OwnedPipelineReader<'_> {
                 quarantine: Vec::new(),
                 parking_lot: self.objects.queues.contains(names.parking_lot().as_str()),
             },
+            has_recent_errors: self.input.observed.queues.contains_key(&recent_errors_queue(self.queue)),
             ..bare(self.queue, self.source.kind)
         }
     }
@@ -314,5 +316,7 @@ pub(super) fn bare(queue: &str, kind: QueueType) -> PipelineSpec {
         },
         settings: SettingsSpec::Policy { priority: 10 },
         merge_policy: false,
+        keeps_originals: false,
+        has_recent_errors: false,
     }
 }

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::super::comparison::ComparisonInput;
-use super::super::desired::Desired;
+use super::super::desired::{Desired, QueuePurpose};
 use super::super::mismatch::mismatches_in_role;
 use super::super::model::{Arg, Binding, BindingSpec, Destination, ObjectKey, Policy};
-use super::super::names::{OWNER_EXCHANGE, exact_pattern, replay_lock};
+use super::super::names::{OWNER_EXCHANGE, exact_pattern, originals_queue, replay_lock};
 use super::super::observed::Observed;
 use super::super::ownership::{
-    Inventory, MarkerOwnership, RecordState, adopted_marker, marker, marker_ownership, markers_of,
+    Inventory, MarkerOwnership, RecordState, adopted_marker, is_marked, marker, marker_ownership, markers_of,
 };
 use super::super::plan::{Move, Plan, Stage, Step};
-use super::super::{generations, temporary_queues, uses};
+use super::super::{auxiliary, generations, temporary_queues, uses};
 use super::references::RemovedObjects;
 
 /// The input for finding and removing obsolete objects.
@@ -211,12 +211,17 @@ impl Obsolete<'_> {
     fn decide_queue_removal(&self, name: &str, state: RecordState) -> ObsoleteDecision {
         let observed = self.context.observed;
         let object = Destination::Queue(name.to_owned());
-        if !observed.queues.contains_key(name) {
-            return ObsoleteDecision::Forget;
+        let Some(found) = observed.queues.get(name) else { return ObsoleteDecision::Forget };
+        if let Some(purpose) = auxiliary::purpose_of(name, found) {
+            return self.decide_auxiliary_removal(&object, state, &purpose);
         }
         if observed.unavailable.contains(name) {
             // The broker may not list an unavailable queue's bindings, including its marker.
             return ObsoleteDecision::Drain(name.to_owned());
+        }
+        if name == originals_queue(&self.context.pipeline.spec.source.queue) && !is_marked(observed, name) {
+            // A user has replaced the queue of originals, and replays still use it.
+            return ObsoleteDecision::Forget;
         }
         // An adopted queue is released rather than deleted, and only once it is empty.
         let let_go = match self.claim(&object, state) {
@@ -248,6 +253,41 @@ impl Obsolete<'_> {
         } else {
             ObsoleteDecision::Drain(name.to_owned())
         }
+    }
+
+    /// Samples are deleted with their queue. Originals can take days to expire, which does not count as a migration.
+    fn decide_auxiliary_removal(
+        &self,
+        object: &Destination,
+        state: RecordState,
+        purpose: &QueuePurpose,
+    ) -> ObsoleteDecision {
+        let name = object.name();
+        if self.context.observed.unavailable.contains(name) {
+            return ObsoleteDecision::Keep;
+        }
+        let delete = ObsoleteDecision::Remove(Stage::RemoveQueue, vec![Step::DeleteQueue(name.to_owned())]);
+        match self.claim(object, state) {
+            Err(removal_decision) => removal_decision,
+            Ok(()) if *purpose == QueuePurpose::RecentErrors => delete,
+            Ok(()) if self.may_keep_originals(object) => ObsoleteDecision::Keep,
+            Ok(()) if self.context.proven_empty.contains(name) => delete,
+            Ok(()) => ObsoleteDecision::Drain(name.to_owned()),
+        }
+    }
+
+    /// Whether the queue of originals may hold or receive messages. A replay that began before the edit still publishes
+    /// to it, and holds the lock of the queue that it reads.
+    fn may_keep_originals(&self, object: &Destination) -> bool {
+        let ComparisonInput { pipeline, observed, inventory, .. } = *self.context;
+        let recorded = inventory.keys().filter(|key| matches!(key, ObjectKey::Queue(_)));
+        let mut readable = (recorded.map(|key| key.name().to_owned()))
+            .chain(pipeline.claimed_queues())
+            .chain([pipeline.dlq.clone()])
+            .chain(pipeline.additional_dlqs());
+        observed.queues.get(object.name()).is_some_and(|found| !found.totals.proven_empty())
+            || observed.bindings_to(object).any(|binding| binding.source != OWNER_EXCHANGE)
+            || readable.any(|queue| observed.queues.contains_key(&replay_lock(&queue)))
     }
 
     /// The bindings of the pipeline's routing to a queue, while the work queue has not been declared yet.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{RouteInput, text, ttl_argument};
 use crate::effective::exact_name;
 use crate::model::Destination;
-use crate::names::{EXTERNAL_PARKING_SUFFIX, OWNER_EXCHANGE};
+use crate::names::{EXTERNAL_PARKING_SUFFIX, OWNER_EXCHANGE, is_auxiliary_queue};
 use crate::ownership::{owner_of, policy_name};
 use crate::spec::Identity;
 
@@ -24,10 +24,12 @@ impl OwnedObjects<'_> {
     }
 }
 
-/// The owners that markers name, and their objects. Successive resources of the same name count as one.
+/// The owners that markers name, and their objects except the auxiliary ones. Successive resources of the same name
+/// count as one.
 pub(crate) fn owners<'a>(input: &RouteInput<'a>) -> BTreeMap<Identity, OwnedObjects<'a>> {
     let mut found: BTreeMap<Identity, OwnedObjects<'a>> = BTreeMap::new();
-    for marker in input.observed.bindings_from(OWNER_EXCHANGE) {
+    let markers = input.observed.bindings_from(OWNER_EXCHANGE);
+    for marker in markers.filter(|marker| !is_auxiliary_queue(marker.destination.name())) {
         let Some(owner) = owner_of(marker) else { continue };
         let objects = found.entry(Identity { uid: String::new(), ..owner }).or_default();
         match &marker.destination {

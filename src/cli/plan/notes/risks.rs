@@ -123,6 +123,12 @@ impl Notes<'_> {
                 ),
             );
         }
+        if let Some(queue) = pipeline.originals_queue() {
+            self.info(
+                FindingCode::OriginalsKept,
+                format!("Replays keep their originals in {queue}, which the operator declares for the first replay."),
+            );
+        }
         match dead_letter.max_length {
             Some(most) => self.warn(
                 FindingCode::MaxLength,

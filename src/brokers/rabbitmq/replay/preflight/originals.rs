@@ -3,6 +3,7 @@
 use redrive_replay::exits::{ExitKind, ExitQuery, OutgoingMessages, VhostState, list_exits};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Destination, QueueType};
+use redrive_topology::names::is_originals_queue;
 use redrive_topology::ownership::owner_of;
 
 use super::PreflightReader;
@@ -29,7 +30,7 @@ impl PreflightReader<'_> {
         };
         let has_owner =
             observed.bindings_to(&Destination::Queue(name.to_owned())).any(|one| owner_of(one).is_some());
-        if has_owner && !is_own {
+        if has_owner && !is_own && !is_originals_queue(name) {
             return Ok(Some(
                 "belongs to a pipeline: declare a separate queue for replayPolicy.originalsQueue",
             ));

@@ -40,6 +40,7 @@ mod inspect;
 mod log;
 mod manifest;
 mod names;
+mod outcome;
 mod output;
 mod place;
 mod plan;
@@ -72,6 +73,7 @@ use std::time::Duration;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use self::outcome::CommandOutcome;
 #[cfg(test)]
 pub(crate) use self::replay::text::plan_with_causes;
 use crate::actions::control::ReplayAction;
@@ -145,27 +147,6 @@ enum Command {
     /// Probe the server of this pod; the chart's probes run it.
     #[command(hide = true)]
     Probe(probe::ProbeArguments),
-}
-
-/// The result of a command. Ordered by severity, so that the maximum of several results is the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum CommandOutcome {
-    /// Success, and nothing to change.
-    Nothing,
-    /// Success, and there are changes to make or mistakes to correct.
-    Changes,
-    /// An error in the input, the broker or the machine.
-    Failed,
-}
-
-impl CommandOutcome {
-    fn exit_code(self) -> ExitCode {
-        ExitCode::from(match self {
-            Self::Nothing => 0,
-            Self::Changes => 2,
-            Self::Failed => 1,
-        })
-    }
 }
 
 /// Why a command has failed: in a step that commands share, or in a step of its own. The message of each variant
@@ -266,7 +247,7 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(error) => {
             let _ = error.print();
             // Clap would end with 2, which means "changes" here.
-            return if error.use_stderr() { CommandOutcome::Failed } else { CommandOutcome::Nothing }
+            return if error.use_stderr() { CommandOutcome::Failed } else { CommandOutcome::Success }
                 .exit_code();
         }
     };
@@ -278,15 +259,15 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Client(arguments) => client::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),
         Command::Status(arguments) => status::run(&arguments),
-        Command::Inspect(arguments) => return inspect::run(&arguments).exit_code(),
+        Command::Inspect(arguments) => inspect::run(&arguments),
         Command::Console(arguments) => console::run(&arguments),
         Command::Export(arguments) => export::run(&arguments),
         Command::Restore(arguments) => restore::run(&arguments),
-        Command::Replay(arguments) => return replay::run(&arguments).exit_code(),
-        Command::Approve(arguments) => return approve::run(&arguments).exit_code(),
-        Command::Cancel(arguments) => return steer::run(&arguments, ReplayAction::Cancel).exit_code(),
-        Command::Suspend(arguments) => return steer::run(&arguments, ReplayAction::Suspend).exit_code(),
-        Command::Resume(arguments) => return steer::run(&arguments, ReplayAction::Resume).exit_code(),
+        Command::Replay(arguments) => replay::run(&arguments),
+        Command::Approve(arguments) => approve::run(&arguments),
+        Command::Cancel(arguments) => steer::run(&arguments, ReplayAction::Cancel),
+        Command::Suspend(arguments) => steer::run(&arguments, ReplayAction::Suspend),
+        Command::Resume(arguments) => steer::run(&arguments, ReplayAction::Resume),
         Command::Reconcile(arguments) => reconcile::run(&arguments),
         Command::Version(arguments) => version::run(&arguments),
         Command::Crds(arguments) => crds::run(&arguments),
@@ -374,7 +355,7 @@ fn print(text: &str) -> CommandOutcome {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
             fail(output::OutputError::StandardOutput(error))
         }
-        _ => CommandOutcome::Nothing,
+        _ => CommandOutcome::Success,
     }
 }
 
@@ -413,7 +394,7 @@ mod tests {
     #[test]
     fn a_failure_is_worse_than_changes() {
         assert_eq!(
-            [CommandOutcome::Changes, CommandOutcome::Failed, CommandOutcome::Nothing].into_iter().max(),
+            [CommandOutcome::Changes, CommandOutcome::Failed, CommandOutcome::Success].into_iter().max(),
             Some(CommandOutcome::Failed)
         );
     }

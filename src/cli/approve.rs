@@ -9,13 +9,14 @@ use super::output::OutputFormat;
 use super::replay::edit::print_examples;
 use super::replay::follow::{Screen, Until};
 use super::replay::listing::print_listing;
-use super::replay::{Ending, failed, text};
+use super::replay::{failed, text};
 use super::signals::stop_on_signals;
 use super::{CommandError, print};
 use crate::actions::approve::{self, PendingApproval};
 use crate::actions::cause_rows::read_pipeline_causes;
 use crate::actions::cluster::Connected;
 use crate::brokers::interface::Capabilities;
+use crate::cli::CommandOutcome;
 use crate::resources::{DlqReplaySpec, ReplayOperation};
 
 const AFTER_HELP: &str = "\
@@ -76,11 +77,11 @@ pub(super) enum ApproveError {
     Interrupted,
 }
 
-pub(super) fn run(arguments: &ApproveArguments) -> Ending {
+pub(super) fn run(arguments: &ApproveArguments) -> CommandOutcome {
     super::block_on(approve(arguments)).unwrap_or_else(failed)
 }
 
-async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
+async fn approve(arguments: &ApproveArguments) -> Result<CommandOutcome, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref(), None).await?;
     let PendingApproval { replay, plan, approver } = &pending;
@@ -103,7 +104,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     let approved = approve::approve(&cluster, &pending, most, arguments.comment.as_deref()).await?;
     print(&format!("approved by {me}: {consequence}\n"));
     if !arguments.watch {
-        return Ok(Ending::Good);
+        return Ok(CommandOutcome::Success);
     }
     let mut screen = Screen::new(&approved, OutputFormat::Text, capabilities);
     let watched = stop.run_until_cancelled(screen.watch(&cluster, &approved, Until::Ended)).await;

@@ -95,15 +95,15 @@ pub(super) enum AuditCommandError {
 
 pub(super) fn run(arguments: &AuditArguments) -> CommandOutcome {
     let Some(name) = &arguments.name else {
-        return super::block_on(show_history(arguments)).map_or_else(fail, |()| CommandOutcome::Nothing);
+        return super::block_on(show_history(arguments)).map_or_else(fail, |()| CommandOutcome::Success);
     };
     match super::block_on(show_replay(arguments, name)) {
         Ok(AuditCoverage { records: 0, missing: 0 }) => fail(AuditCommandError::NoRecords(name.clone())),
-        Ok(AuditCoverage { missing: 0, .. }) => CommandOutcome::Nothing,
+        Ok(AuditCoverage { missing: 0, .. }) => CommandOutcome::Success,
         Ok(AuditCoverage { records: 0, missing }) => fail(AuditCommandError::AllRecordsMissing(missing)),
         Ok(AuditCoverage { missing, .. }) => {
             eprintln!("warning: {}", missing_records(missing));
-            CommandOutcome::Nothing
+            CommandOutcome::Success
         }
         Err(why) => fail(why),
     }

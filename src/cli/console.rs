@@ -120,7 +120,7 @@ pub(super) enum ConsoleCommandError {
 }
 
 pub(super) fn run(arguments: &ConsoleArguments) -> CommandOutcome {
-    super::block_on(serve(arguments)).map_or_else(fail, |()| CommandOutcome::Nothing)
+    super::block_on(serve(arguments)).map_or_else(fail, |()| CommandOutcome::Success)
 }
 
 async fn serve(arguments: &ConsoleArguments) -> Result<(), CommandError> {

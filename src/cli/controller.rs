@@ -322,7 +322,7 @@ pub(super) fn run(arguments: ControllerArguments) -> CommandOutcome {
         Err(error) => return fail(CommandError::Runtime(error)),
     };
     let outcome = match runtime.block_on(process::serve(settings, arguments.process, &arguments.cluster)) {
-        Ok(()) => CommandOutcome::Nothing,
+        Ok(()) => CommandOutcome::Success,
         Err(why) => fail(why),
     };
     // A DNS lookup that hangs must not keep the process alive.

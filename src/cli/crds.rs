@@ -38,5 +38,5 @@ fn write(dir: &Path, files: &[(String, String)]) -> CommandOutcome {
         }
         print(&format!("{}\n", path.display()));
     }
-    CommandOutcome::Nothing
+    CommandOutcome::Success
 }

@@ -107,7 +107,7 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
         suggest_settings();
     }
     summary.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    Ok(if gaps.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Changes })
+    Ok(if gaps.is_empty() { CommandOutcome::Success } else { CommandOutcome::Changes })
 }
 
 fn totals(summary: &ExportSummary, capabilities: Capabilities) -> String {

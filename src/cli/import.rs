@@ -335,7 +335,7 @@ fn describe(
 
 fn outcome(written: &[ImportedManifest], found: &ImportResult) -> CommandOutcome {
     let changes = written.iter().any(|manifest| manifest.effect != AdoptionEffect::Nothing);
-    if changes || !found.unfit.is_empty() { CommandOutcome::Changes } else { CommandOutcome::Nothing }
+    if changes || !found.unfit.is_empty() { CommandOutcome::Changes } else { CommandOutcome::Success }
 }
 
 /// Writes one file for each manifest. Never overwrites a file.
@@ -353,7 +353,7 @@ fn save(folder: &Path, written: &[ImportedManifest]) -> CommandOutcome {
             };
         }
     }
-    CommandOutcome::Nothing
+    CommandOutcome::Success
 }
 
 #[cfg(test)]

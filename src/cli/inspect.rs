@@ -22,8 +22,8 @@ use super::cluster::Cluster;
 use super::escape::clean;
 use super::output::OutputFormat;
 use super::queue_access::{ChosenQueue, QueueAccess};
+use super::replay::failed;
 use super::replay::selection::cause_id;
-use super::replay::{Ending, failed};
 use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
@@ -151,11 +151,11 @@ pub(super) enum InspectError {
     NoMatch { plural: &'static str, searched: u64, gaps: String },
 }
 
-pub(super) fn run(arguments: &InspectArguments) -> Ending {
+pub(super) fn run(arguments: &InspectArguments) -> CommandOutcome {
     super::block_on(inspect(arguments)).unwrap_or_else(failed)
 }
 
-async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
+async fn inspect(arguments: &InspectArguments) -> Result<CommandOutcome, CommandError> {
     let check = |queue: &mut ReadableQueue| Ok(arguments.require_shown(queue)?);
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, check).await?;
     check_message_ids(chosen.broker.endpoint.capabilities(), arguments.message_id.as_slice())?;
@@ -211,7 +211,7 @@ fn print_report(
     chosen: &ChosenQueue,
     InspectOutput { mut report, retries, history }: InspectOutput,
     is_short: bool,
-) -> Result<Ending, CommandError> {
+) -> Result<CommandOutcome, CommandError> {
     let gaps = report.search.as_ref().map(|search| search.not_searched.clone()).unwrap_or_default();
     let places = history.as_ref().map(|history| history.describe_places(&gaps)).unwrap_or_default();
     let stories = history.as_ref().map(|history| history.describe_stories(is_short)).unwrap_or_default();
@@ -221,17 +221,17 @@ fn print_report(
             let gap = if places.is_empty() { "" } else { "\n" };
             (
                 describe(&mut report, retries.as_ref(), &commands, is_short) + &stories + gap + &places,
-                Ending::Good,
+                CommandOutcome::Success,
             )
         }
         Err(error) if !history.as_ref().is_some_and(ShownHistory::has_stories) => return Err(error.into()),
         Err(_) => {
             report.strings_mut().for_each(|text| *text = clean(text));
-            (text::without_match(&report, &stories, &places), Ending::Failed)
+            (text::without_match(&report, &stories, &places), CommandOutcome::Failed)
         }
     };
     let outcome = arguments.output.print(&InspectOutput { report, retries, history }, &text);
-    Ok(if outcome == CommandOutcome::Failed { Ending::Failed } else { ending })
+    Ok(outcome.max(ending))
 }
 
 /// Completes the report for output, and returns its text.

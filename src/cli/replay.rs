@@ -3,7 +3,6 @@
 mod batch;
 mod direct;
 pub(super) mod edit;
-mod ending;
 mod error;
 mod fingerprints;
 mod flags;
@@ -23,7 +22,6 @@ pub(super) mod text;
 use std::io::{IsTerminal as _, stdin, stdout};
 
 pub(super) use batch::ReplayBatchError;
-pub(super) use ending::Ending;
 pub(super) use error::{ReplayFlagError, ReplayStartError};
 use k8s_openapi::jiff::Timestamp;
 pub(super) use search::ReplaySearchError;
@@ -319,7 +317,7 @@ impl ReplayArguments {
     }
 }
 
-pub(super) fn run(arguments: &ReplayArguments) -> Ending {
+pub(super) fn run(arguments: &ReplayArguments) -> CommandOutcome {
     let pipeline = arguments.pipeline.as_deref().unwrap_or_default();
     let manifest = match manifest::manifest(arguments, pipeline, Timestamp::now()) {
         Ok(manifest) => manifest,
@@ -347,26 +345,23 @@ pub(super) fn run(arguments: &ReplayArguments) -> Ending {
 }
 
 /// Prints an error to standard error.
-pub(super) fn failed(error: impl Into<CommandError>) -> Ending {
+pub(super) fn failed(error: impl Into<CommandError>) -> CommandOutcome {
     let _ = fail(error);
-    Ending::Failed
+    CommandOutcome::Failed
 }
 
-fn refused(why: &str) -> Ending {
+fn refused(why: &str) -> CommandOutcome {
     let _ = print_problem(text::lines(why));
-    Ending::Refused
+    CommandOutcome::Refused
 }
 
 /// Prints the manifest without a status; as YAML unless another format is asked for.
-fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
+fn show(manifest: &DlqReplay, output: OutputFormat) -> CommandOutcome {
     let output = if output == OutputFormat::Text { OutputFormat::Yaml } else { output };
-    match output.print_resource(manifest, "") {
-        CommandOutcome::Failed => Ending::Failed,
-        _ => Ending::Good,
-    }
+    output.print_resource(manifest, "")
 }
 
-async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, CommandError> {
+async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<CommandOutcome, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let capabilities = super::cluster::read_capabilities(&cluster, &manifest.spec.pipeline_ref.name).await;
     // A script that requests JSON or YAML reads the refusal from the resource's status.
@@ -387,7 +382,7 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
     let done = format!("dlqreplay/{name} created in namespace {}\n", cluster.namespace);
     let Some(until) = until(arguments) else {
         arguments.output.print_resource(&created, &done);
-        return Ok(Ending::Good);
+        return Ok(CommandOutcome::Success);
     };
     match arguments.output {
         OutputFormat::Text => drop(print(&done)),
@@ -397,7 +392,10 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
     arguments.screen(&created, capabilities).follow(&cluster, &created, until).await
 }
 
-async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
+async fn follow_existing(
+    arguments: &ReplayArguments,
+    spec: DlqReplaySpec,
+) -> Result<CommandOutcome, CommandError> {
     let pipeline_ref = spec.pipeline_ref.clone();
     let justification = manifest::NO_JUSTIFICATION.to_owned();
     if spec != (DlqReplaySpec { pipeline_ref, justification, ..DlqReplaySpec::default() }) {

@@ -93,7 +93,7 @@ pub(super) fn run(arguments: ReplayWorkerArguments) -> ExitCode {
         Err(error) => return fail(CommandError::Runtime(error)).exit_code(),
     };
     let code = match runtime.block_on(serve(arguments)) {
-        Ok(WorkerEnd::Finished(_)) => CommandOutcome::Nothing.exit_code(),
+        Ok(WorkerEnd::Finished(_)) => CommandOutcome::Success.exit_code(),
         Ok(WorkerEnd::Interrupted | WorkerEnd::Disconnected) => ExitCode::from(INTERRUPTED),
         Err(why) => fail(why).exit_code(),
     };

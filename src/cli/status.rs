@@ -182,7 +182,7 @@ async fn print(
     stop_on_signals(stop.clone())?;
     if arguments.watch {
         let watched = stop.run_until_cancelled(watch::watch(arguments.output, read)).await;
-        return watched.unwrap_or(Ok(CommandOutcome::Nothing));
+        return watched.unwrap_or(Ok(CommandOutcome::Success));
     }
     let screen = stop.run_until_cancelled(read(wait)).await.ok_or(StatusCommandError::Interrupted)??;
     let outcome = arguments.output.print(&screen.escaped_value(), &screen.text);

@@ -5,8 +5,9 @@ use redrive_replay::words::BrokerWords;
 
 use super::cluster::Cluster;
 use super::print;
-use super::replay::{Ending, failed, text};
+use super::replay::{failed, text};
 use crate::actions::control::{ReplayAction, change, find_replay};
+use crate::cli::CommandOutcome;
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{DlqReplay, ReplayOperation};
 
@@ -21,7 +22,7 @@ pub(super) struct ReplayControlArguments {
 }
 
 /// Changes the replay, unless it has ended.
-pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> Ending {
+pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> CommandOutcome {
     let changed = async {
         let cluster = arguments.cluster.connect().await?;
         let replay = find_replay(&cluster, &arguments.name).await?;
@@ -31,7 +32,7 @@ pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> E
             replay.name_any(),
             describe_effect(&replay, action, BrokerWords::COMMON)
         ));
-        Ok(Ending::Good)
+        Ok(CommandOutcome::Success)
     };
     super::block_on(changed).unwrap_or_else(failed)
 }

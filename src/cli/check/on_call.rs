@@ -79,7 +79,7 @@ impl OnCallReport {
             || !self.not_observed.is_empty()
         {
             true => CommandOutcome::Changes,
-            false => CommandOutcome::Nothing,
+            false => CommandOutcome::Success,
         }
     }
 

@@ -91,6 +91,6 @@ pub(super) fn text(parts: &[CheckedPart]) -> String {
 pub(super) fn outcome(parts: &[CheckedPart]) -> CommandOutcome {
     match parts.iter().any(|part| part.state == PartState::Problem) {
         true => CommandOutcome::Changes,
-        false => CommandOutcome::Nothing,
+        false => CommandOutcome::Success,
     }
 }

@@ -172,7 +172,7 @@ fn assert_golden(name: &str, vhost: TestVhost, ends: CommandOutcome) {
 
 #[test]
 fn rabbitkit_queues_are_imported_without_changes() {
-    assert_golden("import-rabbitkit.txt", rabbitkit(), CommandOutcome::Nothing);
+    assert_golden("import-rabbitkit.txt", rabbitkit(), CommandOutcome::Success);
 }
 
 #[test]
@@ -390,7 +390,7 @@ fn queue_filter_excludes_other_queues() {
     let (out, err, outcome) = vhost.import(&wanted);
     assert!(out.contains("name: payments.queue") && !out.contains("orders"), "{out}");
     assert!(!err.contains("orders"), "{err}");
-    assert_eq!(outcome, CommandOutcome::Nothing);
+    assert_eq!(outcome, CommandOutcome::Success);
 }
 
 #[test]

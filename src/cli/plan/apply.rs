@@ -91,7 +91,7 @@ async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOut
     for manifest in manifests {
         plan(manifest, &broker_state, &mut claims)?;
     }
-    let mut outcome = CommandOutcome::Nothing;
+    let mut outcome = CommandOutcome::Success;
     for manifest in manifests {
         outcome = outcome.max(print(&apply_one(endpoint, manifest).await?));
     }

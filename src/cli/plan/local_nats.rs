@@ -36,7 +36,7 @@ pub(super) async fn apply(
     for pipeline in pipelines {
         refuse_blockers(pipeline, &collector.compare(&pipeline.spec).await?)?;
     }
-    let mut outcome = CommandOutcome::Nothing;
+    let mut outcome = CommandOutcome::Success;
     for pipeline in pipelines {
         let declared = collector.declare(&pipeline.spec, &Term::unlimited()).await?;
         refuse_blockers(pipeline, &declared)?;
@@ -79,7 +79,7 @@ pub(super) async fn delete(
     for pipeline in pipelines {
         delete_streams(collector, pipeline, StreamDeletionMode { with_messages, dry_run: true }).await?;
     }
-    let mut outcome = CommandOutcome::Nothing;
+    let mut outcome = CommandOutcome::Success;
     for pipeline in pipelines {
         let streams =
             delete_streams(collector, pipeline, StreamDeletionMode { with_messages, dry_run: false }).await?;

@@ -167,7 +167,7 @@ impl PlannedStreams {
     pub(super) fn outcome(&self) -> CommandOutcome {
         match self.changes.as_deref() {
             _ if !self.blocked.is_empty() => CommandOutcome::Failed,
-            None | Some([]) => CommandOutcome::Nothing,
+            None | Some([]) => CommandOutcome::Success,
             Some(_) => CommandOutcome::Changes,
         }
     }
@@ -188,7 +188,7 @@ impl PlannedStreams {
                 let _ = writeln!(out, "  {}", clean(stream));
             }
             out.push_str("Add --broker nats://HOST:PORT to see the changes, and what the stream can lose.\n");
-        } else if self.outcome() == CommandOutcome::Nothing {
+        } else if self.outcome() == CommandOutcome::Success {
             out.push_str("  All streams match the spec.\n");
         }
         for why in &self.blocked {

@@ -63,7 +63,7 @@ impl PlanReport {
     pub(super) fn new(skipped: Vec<Skipped>, errors: Vec<ManifestProblem>) -> Self {
         Self {
             api_version: API_VERSION,
-            outcome: CommandOutcome::Nothing,
+            outcome: CommandOutcome::Success,
             pipelines: Vec::new(),
             kafka_pipelines: Vec::new(),
             sqs_pipelines: Vec::new(),
@@ -75,7 +75,7 @@ impl PlanReport {
 
     /// Sets the outcome: the worst of all pipelines and errors.
     pub(super) fn finish(mut self) -> Self {
-        let errors = if self.errors.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Failed };
+        let errors = if self.errors.is_empty() { CommandOutcome::Success } else { CommandOutcome::Failed };
         let of_streams = self.nats_pipelines.iter().map(PlannedStreams::outcome);
         self.outcome = self
             .pipelines
@@ -90,9 +90,9 @@ impl PlanReport {
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
 fn outcome<S: Serializer>(outcome: &CommandOutcome, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(match outcome {
-        CommandOutcome::Nothing => "nothing",
+        CommandOutcome::Success => "nothing",
         CommandOutcome::Changes => "changes",
-        CommandOutcome::Failed => "failed",
+        _ => "failed",
     })
 }
 
@@ -132,7 +132,7 @@ impl PlannedPipeline {
         } else if self.broker.address.is_some() && !self.plan.is_empty() {
             CommandOutcome::Changes
         } else {
-            CommandOutcome::Nothing
+            CommandOutcome::Success
         }
     }
 }

@@ -57,10 +57,10 @@ fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
     let mut write = |mark: &str, text: &str| paragraph(out, mark, &clean(text));
     let changes = format_count(plan.steps.len() + plan.draining.len(), "change");
     let result = match planned.outcome() {
-        CommandOutcome::Failed => "blocked".to_owned(),
         CommandOutcome::Changes => changes,
-        CommandOutcome::Nothing if plan.is_empty() => "nothing to do".to_owned(),
-        CommandOutcome::Nothing => format!("valid, {changes}"),
+        CommandOutcome::Success if plan.is_empty() => "nothing to do".to_owned(),
+        CommandOutcome::Success => format!("valid, {changes}"),
+        _ => "blocked".to_owned(),
     };
     write("", &format!("{namespace}/{name}: {result} in vhost {vhost:?}"));
     plan.blocked.iter().for_each(|blocked| write("  ! ", &blocked.to_string()));

@@ -12,7 +12,6 @@ use kube::{Api, Client, ResourceExt};
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::words::{BrokerWords, capitalized};
 
-use super::ending::Ending;
 use super::error::{ReplayFlagError, ReplayStartError};
 use super::listing::describe_unlisted;
 use super::{ReplayArguments, text};
@@ -22,6 +21,7 @@ use crate::actions::create::{create, generated_name};
 use crate::actions::error::ActionError;
 use crate::actions::plan_listing::is_small_plan;
 use crate::brokers::interface::Capabilities;
+use crate::cli::CommandOutcome;
 use crate::cli::confirm::{ask, require_terminal};
 use crate::cli::signals::interruption;
 use crate::cli::table::table;
@@ -132,7 +132,10 @@ struct ReplayBatch {
     members: Vec<BatchMember>,
 }
 
-pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
+pub(super) async fn run(
+    arguments: &ReplayArguments,
+    spec: DlqReplaySpec,
+) -> Result<CommandOutcome, CommandError> {
     let cluster = &arguments.cluster;
     if arguments.batch_of.all_namespaces && cluster.namespace.is_some() {
         return Err(ReplayFlagError::NamespaceWithAllNamespaces.into());
@@ -174,7 +177,7 @@ impl ReplayBatch {
         arguments: &ReplayArguments,
         pipelines: &[(String, String)],
         spec: DlqReplaySpec,
-    ) -> Result<Ending, CommandError> {
+    ) -> Result<CommandOutcome, CommandError> {
         self.plan(pipelines, &spec).await?;
         print(&self.plans());
         let ready = || self.members.iter().filter(|member| member.has_work());
@@ -198,10 +201,10 @@ impl ReplayBatch {
             print(&format!("\n{}", self.results(operation)));
         }
         let ending = |member: &BatchMember| match member.replay.summary() {
-            Some(summary) => Ending::of(summary.result),
-            None => member.planned().map_or(Ending::Refused, |_| Ending::Good),
+            Some(summary) => CommandOutcome::of_replay(summary.result),
+            None => member.planned().map_or(CommandOutcome::Refused, |_| CommandOutcome::Success),
         };
-        Ok(self.members.iter().map(ending).max().unwrap_or(Ending::Good))
+        Ok(self.members.iter().map(ending).max().unwrap_or(CommandOutcome::Success))
     }
 
     async fn plan(

@@ -25,7 +25,7 @@ use super::error::{ReplayFlagError, ReplayStartError};
 use super::interactive::confirm_start;
 use super::listing::describe_listing;
 use super::short_text::{ReplayText, TextLength, describe_new_failures};
-use super::{Ending, ReplayArguments, refused, text};
+use super::{ReplayArguments, refused, text};
 use crate::actions::cause_rows::read_cause_rows;
 use crate::actions::direct_replay::files::create_state_directory;
 use crate::actions::direct_replay::ledger::{NO_HISTORY, needs_start_time};
@@ -33,6 +33,7 @@ use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PlanRefusal
 use crate::actions::leased_read::REPLAY_EFFECTS;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{Broker, Capabilities, ScanError};
+use crate::cli::CommandOutcome;
 use crate::cli::broker_access::refuse_flags;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::framework_file::FrameworkFile;
@@ -212,11 +213,14 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
     }
 }
 
-fn refuse_start(spec: &DlqReplaySpec, why: &str, words: BrokerWords) -> Ending {
+fn refuse_start(spec: &DlqReplaySpec, why: &str, words: BrokerWords) -> CommandOutcome {
     refused(&format!("{}; {}", why, text::nothing_done(spec.operation(), words)))
 }
 
-pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
+pub(super) async fn run(
+    arguments: &ReplayArguments,
+    spec: DlqReplaySpec,
+) -> Result<CommandOutcome, CommandError> {
     check_broker_flags(arguments, &spec)?;
     check_flags(&arguments.direct, &spec)?;
     if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
@@ -247,7 +251,7 @@ async fn plan_and_run(
     chosen: &ChosenQueue,
     broker: Arc<dyn Broker>,
     archive_directory: Option<&Path>,
-) -> Result<Ending, CommandError> {
+) -> Result<CommandOutcome, CommandError> {
     let mut direct = match DirectReplay::plan(
         &chosen.queue,
         broker,
@@ -278,7 +282,7 @@ async fn review_and_run(
     spec: &DlqReplaySpec,
     chosen: &ChosenQueue,
     mut direct: DirectReplay,
-) -> Result<Ending, CommandError> {
+) -> Result<CommandOutcome, CommandError> {
     let capabilities = chosen.capabilities();
     let words = capabilities.words;
     let warnings = describe_unplanned(&direct, capabilities);
@@ -305,7 +309,7 @@ async fn review_and_run(
         } else {
             format!("The {queue} has no ready {messages}.\n", messages = words.messages, queue = words.queue)
         });
-        return Ok(Ending::Good);
+        return Ok(CommandOutcome::Success);
     }
     let needs_consent = direct.has_unknown_facts() && !arguments.direct.allow_unknown_settings;
     if needs_consent && arguments.yes {
@@ -327,17 +331,17 @@ async fn review_and_run(
     };
     let ending = run_parts(arguments, &direct, chosen, &audit_file).await;
     print(&warnings);
-    Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
+    Ok(if warnings.is_empty() { ending } else { ending.max(CommandOutcome::WithFailures) })
 }
 
-fn end_dry_run(arguments: &ReplayArguments, spec: &DlqReplaySpec, direct: &DirectReplay) -> Ending {
+fn end_dry_run(arguments: &ReplayArguments, spec: &DlqReplaySpec, direct: &DirectReplay) -> CommandOutcome {
     let words = direct.capabilities().words;
     let (audit, archive) = arguments.files(direct);
     if let Err(error) = DirectReplay::check_files(&audit, archive.as_deref()) {
         return refuse_start(spec, &error.to_string(), words);
     }
     print(&text::dry_run(spec.operation(), words));
-    Ending::Good
+    CommandOutcome::Success
 }
 
 fn explain_missing_plan(
@@ -345,7 +349,7 @@ fn explain_missing_plan(
     arguments: &ReplayArguments,
     spec: &DlqReplaySpec,
     chosen: &ChosenQueue,
-) -> Result<Ending, CommandError> {
+) -> Result<CommandOutcome, CommandError> {
     match error {
         DirectReplayError::Scan(error) if !matches!(error, ScanError::Unsafe(_)) => {
             Err(ReplayStartError::Scan(chosen.explain(error, &arguments.broker)).into())
@@ -363,7 +367,7 @@ async fn run_parts(
     direct: &DirectReplay,
     chosen: &ChosenQueue,
     audit_file: &Arc<File>,
-) -> Ending {
+) -> CommandOutcome {
     let mut printer = PartPrinter::new(arguments, direct, &chosen.queue);
     let result = tokio::select! {
         result = direct.run(audit_file, &mut printer, &chosen.stop) => result,
@@ -378,9 +382,9 @@ async fn run_parts(
     if direct.parts.len() > 1 && !printer.incomplete.is_empty() {
         eprint!("\n{}", text::wrap(&format!("Not completed: {}", printer.incomplete.join(", "))));
     }
-    match Ending::of(result) {
+    match CommandOutcome::of_replay(result) {
         // That exit code promises that no message was moved.
-        Ending::Refused if printer.has_started => Ending::Stopped,
+        CommandOutcome::Refused if printer.has_started => CommandOutcome::Stopped,
         ending => ending,
     }
 }

@@ -15,7 +15,6 @@ use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
 use super::edit::print_examples;
-use super::ending::Ending;
 use super::listing::print_listing;
 use super::short_text::{ReplayText, describe_new_failures};
 use super::text;
@@ -24,6 +23,7 @@ use crate::actions::cluster::Connected;
 use crate::actions::direct_replay::request_name;
 use crate::actions::error::refusal;
 use crate::brokers::interface::Capabilities;
+use crate::cli::CommandOutcome;
 use crate::cli::output::OutputFormat;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
@@ -75,17 +75,17 @@ fn for_good(error: watcher::Error) -> Result<String, FollowError> {
 }
 
 /// The exit code, if `until` is reached.
-fn ending(replay: &DlqReplay, until: Until) -> Option<Ending> {
+fn ending(replay: &DlqReplay, until: Until) -> Option<CommandOutcome> {
     let status = replay.status.as_ref()?;
     if let Some(summary) = &status.summary {
-        return Some(Ending::of(summary.result));
+        return Some(CommandOutcome::of_replay(summary.result));
     }
     if until == Until::Planned {
         return (status.plan.is_some() && replay.phase() != Some(ReplayReason::Planning))
-            .then_some(Ending::Good);
+            .then_some(CommandOutcome::Success);
     }
     let is_waiting = replay.spec.approval.is_none() && replay.phase() == Some(ReplayReason::AwaitingApproval);
-    (until == Until::EndedOrAwaitsApproval && is_waiting).then_some(Ending::AwaitingApproval)
+    (until == Until::EndedOrAwaitsApproval && is_waiting).then_some(CommandOutcome::AwaitingApproval)
 }
 
 /// Whether the status still asks for an approval that the operator has not seen yet.
@@ -131,7 +131,7 @@ impl Screen {
         cluster: &Connected,
         replay: &DlqReplay,
         until: Until,
-    ) -> Result<Ending, CommandError> {
+    ) -> Result<CommandOutcome, CommandError> {
         let (last, ending) = self.watch(cluster, replay, until).await?;
         self.finish(cluster, &last).await.map(|()| ending)
     }
@@ -166,7 +166,7 @@ impl Screen {
         cluster: &Connected,
         replay: &DlqReplay,
         until: Until,
-    ) -> Result<(DlqReplay, Ending), FollowError> {
+    ) -> Result<(DlqReplay, CommandOutcome), FollowError> {
         let name = replay.metadata.name.clone().unwrap_or_default();
         let mut seen = pin!(watch_object(cluster.api::<DlqReplay>(), &name).default_backoff());
         let mut needs_hint = false;
@@ -411,7 +411,7 @@ mod tests {
     #[test]
     fn awaiting_approval_ends_following_only_if_requested() {
         let waiting = replay("AwaitingApproval", None, Value::Null);
-        assert_eq!(ending(&waiting, Until::EndedOrAwaitsApproval), Some(Ending::AwaitingApproval));
+        assert_eq!(ending(&waiting, Until::EndedOrAwaitsApproval), Some(CommandOutcome::AwaitingApproval));
         assert_eq!(ending(&waiting, Until::Ended), None);
         // Approved a moment ago, and not seen by the operator yet.
         let approval = json!({"approvedBy": "a", "maxMessages": 1, "planHash": "h"});
@@ -443,6 +443,6 @@ mod tests {
             "replayed": 1, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
         });
         ended.status.as_mut().unwrap().summary = serde_json::from_value(summary).unwrap();
-        assert_eq!(ending(&ended, Until::Ended), Some(Ending::Stopped));
+        assert_eq!(ending(&ended, Until::Ended), Some(CommandOutcome::Stopped));
     }
 }

@@ -14,13 +14,14 @@ use super::edit::print_examples;
 use super::error::ReplayStartError;
 use super::follow::{FollowError, Screen, Until};
 use super::listing::print_listing;
-use super::{Ending, ReplayArguments, refused, text};
+use super::{ReplayArguments, refused, text};
 use crate::actions::cause_rows::read_pipeline_causes;
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::{create, derive_deadline};
 use crate::actions::error::ActionError;
 use crate::brokers::interface::Capabilities;
+use crate::cli::CommandOutcome;
 use crate::cli::confirm::ask;
 use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
@@ -36,7 +37,7 @@ pub(super) async fn run(
     cluster: &Connected,
     mut manifest: DlqReplay,
     capabilities: Capabilities,
-) -> Result<Ending, CommandError> {
+) -> Result<CommandOutcome, CommandError> {
     manifest.spec.suspend = true;
     // The console would mistake an expiring plan with fingerprints for one of its own.
     if manifest.spec.select.as_ref().is_none_or(|select| select.fingerprints.is_empty()) {
@@ -98,13 +99,13 @@ async fn review(
     replay: &mut DlqReplay,
     interrupted: &mut (impl Future<Output = ()> + Unpin),
     capabilities: Capabilities,
-) -> Result<Option<Ending>, CommandError> {
+) -> Result<Option<CommandOutcome>, CommandError> {
     let words = capabilities.words;
     let ending;
     (*replay, ending) = unless(&mut *interrupted, screen.watch(cluster, replay, Until::Planned)).await?;
     drop(screen);
     let operation = replay.spec.operation();
-    if ending == Ending::Good && replay.finding(FindingCode::NoSuchCause).is_some() {
+    if ending == CommandOutcome::Success && replay.finding(FindingCode::NoSuchCause).is_some() {
         return Ok(Some(refused(
             "--cause selects no message: `redrive inspect` shows the causes in the queue",
         )));
@@ -113,7 +114,7 @@ async fn review(
     print_listing(cluster, replay, None, &stop, words).await?;
     if let Some(summary) = replay.summary() {
         let leaves_all = replay.planned_matches() == Some(0) && replay.unselected() > 0;
-        let is_preview = replay.spec.dry_run && ending == Ending::Good && !leaves_all;
+        let is_preview = replay.spec.dry_run && ending == CommandOutcome::Success && !leaves_all;
         let result =
             if is_preview { text::dry_run(operation, words) } else { text::summary(replay, summary, words) };
         print(&text::wrap_for(&std::io::stdout(), result));

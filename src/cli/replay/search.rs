@@ -6,14 +6,15 @@ use std::time::Duration;
 use redrive_replay::inspection::export::ExportedMessage;
 use redrive_replay::words::BrokerWords;
 
+use super::ReplayArguments;
 use super::error::ReplayStartError;
 use super::selection::{scan_limit, selection_gaps};
-use super::{Ending, ReplayArguments};
 use crate::actions::error::ActionError;
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::brokers::interface::ScanError;
 use crate::cli::CommandError;
+use crate::cli::CommandOutcome;
 use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
@@ -51,7 +52,7 @@ pub(in crate::cli) enum ReplaySearchError {
 pub(super) async fn run(
     arguments: &ReplayArguments,
     mut manifest: DlqReplay,
-) -> Result<Ending, CommandError> {
+) -> Result<CommandOutcome, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let pipeline = get_pipeline(&cluster, &manifest.spec.pipeline_ref.name).await?;
     let queue = ReadableQueue::of_pipeline(&cluster, &pipeline, &manifest.spec.from()).await;

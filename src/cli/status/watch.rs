@@ -31,7 +31,7 @@ pub(super) async fn watch(
         let text = render(format, screen)?;
         let mut out = std::io::stdout();
         match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-            Err(error) if error.kind() == ErrorKind::BrokenPipe => return Ok(CommandOutcome::Nothing),
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => return Ok(CommandOutcome::Success),
             written => written.map_err(OutputError::StandardOutput)?,
         }
         tokio::time::sleep(pause).await;

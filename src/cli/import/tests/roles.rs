@@ -290,7 +290,7 @@ fn harmless_queue_arguments_do_not_prevent_adoption() {
     };
     let (out, err, outcome) = imported(way("x-max-priority").classic("jobs.dlq"), None);
     assert!(out.contains("# Applying it only adds"), "{out}{err}");
-    assert_eq!(outcome, CommandOutcome::Nothing);
+    assert_eq!(outcome, CommandOutcome::Success);
     // In a DLQ, priorities let newer messages overtake those that a replay has selected.
     let dlq = [("x-max-priority", 5.into())];
     let (out, _, _) = imported(way("x-max-priority").queue(QueueType::Classic, "jobs.dlq", &dlq), None);
@@ -326,7 +326,7 @@ fn leader_locator_does_not_prevent_adoption() {
     let vhost =
         TestVhost::default().leading("jobs", "jobs.dlq").queue(QueueType::Classic, "jobs.dlq", &placed);
     let (out, err, outcome) = imported(vhost, None);
-    assert!(outcome == CommandOutcome::Nothing && out.contains("name: jobs"), "{out}{err}");
+    assert!(outcome == CommandOutcome::Success && out.contains("name: jobs"), "{out}{err}");
 }
 
 #[test]

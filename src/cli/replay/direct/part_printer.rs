@@ -5,11 +5,12 @@ use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::direct_replay::{DirectReplay, PartObserver, request_name};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::result_view::ResultView;
+use crate::cli::CommandOutcome;
 use crate::cli::print;
 use crate::cli::replay::follow::Screen;
 use crate::cli::replay::result_table::{answer_line, result_table};
 use crate::cli::replay::short_text::{ReplayText, TextLength};
-use crate::cli::replay::{Ending, ReplayArguments, text};
+use crate::cli::replay::{ReplayArguments, text};
 use crate::resources::conditions::ReplayReason;
 use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
@@ -121,7 +122,7 @@ impl PartObserver for PartPrinter<'_> {
         self.note_result(index, summary.result);
         self.parts[index] = replay.clone();
         self.parts[index].status.get_or_insert_default().summary = Some(summary.clone());
-        self.has_started |= Ending::of(summary.result) != Ending::Refused;
+        self.has_started |= CommandOutcome::of_replay(summary.result) != CommandOutcome::Refused;
         self.with_failures.extend((summary.returned > Some(0)).then(|| request_name(replay)));
         let shown = ReplayText { length: self.arguments.text_length(), ..ReplayText::default() };
         print(&text::wrap_for(&std::io::stdout(), shown.result(replay, &summary, words)));

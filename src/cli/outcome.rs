@@ -1,14 +1,16 @@
-//! Exit codes of the commands that follow a replay.
+//! The exit codes of all commands.
 
 use std::process::ExitCode;
 
 use crate::resources::conditions::ReplayReason;
 
-/// The result of following a replay, ordered from best to worst. The exit codes are documented.
+/// The result of a command, from best to worst, so that the maximum of several results is the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::cli) enum Ending {
-    /// All selected messages were moved, or the command succeeded.
-    Good,
+pub(crate) enum CommandOutcome {
+    /// The command has succeeded. A replay has moved all selected messages, and a comparison has found nothing to change.
+    Success,
+    /// The command has succeeded, and there are changes to make or mistakes to correct.
+    Changes,
     /// Completed, but some selected messages could not be moved.
     WithFailures,
     /// All selected messages were moved, but some failed again.
@@ -19,20 +21,20 @@ pub(in crate::cli) enum Ending {
     Stopped,
     /// Refused: no message was moved.
     Refused,
-    /// An error in the input, the cluster or the replay.
+    /// An error in the input, the cluster, the broker, the machine or the replay.
     Failed,
 }
 
-impl Ending {
-    /// The exit code. 2 is not used: it means "there are changes" in `redrive diff`.
-    pub(in crate::cli) fn exit_code(self) -> ExitCode {
+impl CommandOutcome {
+    pub(super) fn exit_code(self) -> ExitCode {
         ExitCode::from(self.number())
     }
 
     const fn number(self) -> u8 {
         match self {
-            Self::Good => 0,
+            Self::Success => 0,
             Self::Failed => 1,
+            Self::Changes => 2,
             Self::WithFailures => 3,
             Self::Stopped => 4,
             Self::AwaitingApproval => 5,
@@ -41,14 +43,14 @@ impl Ending {
         }
     }
 
-    pub(super) fn of(result: ReplayReason) -> Self {
+    pub(super) fn of_replay(result: ReplayReason) -> Self {
         use ReplayReason::{
             AlreadyRun, ApprovalExpired, ApprovalMismatch, ApprovalUnverifiable, Cancelled, Completed,
             CompletedWithFailures, DeadlineExceeded, InvalidSpec, MessagesReturned, PipelineNotFound,
             PreflightFailed, ScanLimitReached, Stopped, Unroutable,
         };
         match result {
-            Completed => Self::Good,
+            Completed => Self::Success,
             CompletedWithFailures => Self::WithFailures,
             MessagesReturned => Self::Returned,
             Stopped | Cancelled | DeadlineExceeded | ScanLimitReached | Unroutable => Self::Stopped,
@@ -66,7 +68,7 @@ mod tests {
 
     #[test]
     fn terminal_reasons_map_to_their_exit_codes() {
-        let number = |reason: ReplayReason| Ending::of(reason).number();
+        let number = |reason: ReplayReason| CommandOutcome::of_replay(reason).number();
         assert_eq!(number(ReplayReason::Completed), 0);
         assert_eq!(number(ReplayReason::Failed), 1);
         assert_eq!(number(ReplayReason::CompletedWithFailures), 3);

@@ -9,7 +9,7 @@ use super::confirm::{ConfirmError, confirm, require_terminal};
 use super::escape::clean;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 use crate::brokers::rabbitmq::{Management, WhoAmI};
 
 /// The answer of a broker on which no user may change operator policies, such as Amazon MQ.
@@ -82,7 +82,7 @@ async fn write_policy(
         return Ok("operator policy");
     };
     let has_fixed_operator_policies =
-        matches!(error, BrokerError::Refused { status: METHOD_NOT_ALLOWED, .. });
+        matches!(error, BrokerError::Refused { code: Some(ReplyCode::Http(METHOD_NOT_ALLOWED)), .. });
     let explain = |error| DeliveryLimitError::WritePolicy {
         source: Box::new(error),
         remedy: describe_remedy(limit, has_fixed_operator_policies),

@@ -55,6 +55,17 @@ pub(crate) enum RestoreError {
     Broker(ScanError),
 }
 
+impl RestoreError {
+    /// Whether its remedy is a flag of `redrive restore`.
+    pub(crate) fn needs_flag(&self) -> bool {
+        match self {
+            Self::InvalidLine(_, error) | Self::Incomplete(error) => error.needs_flag(),
+            Self::Unpublishable(..) | Self::Unsendable(..) | Self::LargeBody(_) => true,
+            _ => false,
+        }
+    }
+}
+
 impl From<ScanError> for RestoreError {
     fn from(error: ScanError) -> Self {
         match error {

@@ -80,12 +80,17 @@ impl RestoreProgress {
         Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|text| !text.is_empty())
     }
 
+    /// Whether it has got so far that a further restore must begin at a later line.
+    pub(crate) fn can_continue(&self) -> bool {
+        self.restored + self.reopened > 0 || !self.lines_in_doubt.is_empty()
+    }
+
     /// The end of the error message of a restore that has stopped.
     pub(crate) fn describe_stop(&self, words: BrokerWords) -> String {
         let Self { total, next_line, .. } = self;
         let restored = self.restored + self.reopened;
         let doubt = match self.lines_in_doubt.as_slice() {
-            [] if restored == 0 => return format!("No {} was restored.", words.message),
+            [] if !self.can_continue() => return format!("No {} was restored.", words.message),
             [] => String::new(),
             [line] => format!("Line {line} may have arrived too, and would then be duplicated.\n"),
             [first, .., last] => {

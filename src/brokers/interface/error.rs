@@ -2,20 +2,60 @@
 
 use std::borrow::Cow;
 use std::error::Error;
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// The placeholder user name for a token. It contains a colon, which the name of a user with a password can't.
-pub(in crate::brokers) const TOKEN_USER: &str = "oauth2:token";
+/// Kafka's codes for an invalid topic, an unsupported request or format, an invalid setting, and a policy.
+const PERMANENT_KAFKA_CODES: [i16; 7] = [17, 35, 40, 42, 43, 44, 76];
 
-/// Marks the description of a login that has no user name. The type is released, and has no other field for it.
-const LOGIN_PREFIX: char = ':';
+/// HTTP's status for headers that are too large, such as a long token.
+const HEADERS_TOO_LARGE: u16 = 431;
 
-/// The status of an error that has no code from the broker.
-pub(in crate::brokers) const NO_STATUS: u16 = 0;
+/// The code with which a server has refused or failed a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplyCode {
+    /// The status of RabbitMQ's management API, of AWS or of a token endpoint.
+    Http(u16),
+    /// The reply code of AMQP 0.9.1.
+    Amqp(u16),
+    /// An error code of Kafka's protocol.
+    Kafka(i16),
+    /// The field `err_code` of JetStream's API.
+    JetStream(u16),
+}
 
-/// RabbitMQ's reply code for a queue whose node is down. A missing queue has an error of its own.
-const NODE_DOWN: u16 = 404;
+impl fmt::Display for ReplyCode {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Http(code) | Self::Amqp(code) | Self::JetStream(code) => code.fmt(formatter),
+            Self::Kafka(code) => code.fmt(formatter),
+        }
+    }
+}
+
+/// The login that a server has refused. `Display` continues "refuses", and names the remedy.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RefusedLogin {
+    /// The name of a user, or the id of an OAuth client.
+    #[error("the user {0:?}: check username and password")]
+    User(String),
+    /// An access token of OAuth 2.
+    #[error("the token: check its expiry, its audience and its scopes")]
+    OAuthToken,
+    /// A client of NATS without credentials.
+    #[error("clients without a login: give credentials, an nkey, a token or a password")]
+    NatsAnonymous,
+    /// The token of a NATS server.
+    #[error("the token: check it. A user name without a password counts as a token")]
+    NatsToken,
+    /// An nkey, with or without a user's JWT.
+    #[error("the credentials: check their expiry, and that it knows the user or account")]
+    NatsKey,
+    /// The access keys of AWS.
+    #[error("the credentials: check the keys, their expiry, the clock, and that the region is enabled")]
+    AwsKeys,
+}
 
 /// The cause of a [`BrokerError`], for logs only. Its text may come from an unknown server, so it must not appear in a
 /// status.
@@ -60,20 +100,20 @@ pub enum BrokerError {
         /// The kind of address, such as `a loopback address`.
         kind: &'static str,
     },
-    /// User or password are wrong (API-06). Read the Secret again, once.
-    #[error("{address} refuses {}", refused_credentials(username))]
+    /// The credentials are wrong (API-06). Read the Secret again, once.
+    #[error("{address} refuses {login}")]
     Unauthorized {
         /// Host and port.
         address: String,
-        /// The user.
-        username: String,
+        /// The credentials that Redrive has presented.
+        login: RefusedLogin,
     },
     /// The user is authenticated but lacks a permission or a tag, or the name is reserved (NAM-08). A new Secret does
     /// not help.
-    #[error("{} {action}: {reason}", forbidden_user(username))]
+    #[error("{} {action}: {reason}", forbidden_user(username.as_deref()))]
     Forbidden {
-        /// The user; empty if the login has no name.
-        username: String,
+        /// The user; `None` if the login itself is forbidden, as that with an AWS role can be.
+        username: Option<String>,
         /// What was tried, such as `declare queue "orders" in vhost "/"`.
         action: String,
         /// The reason that the broker reported.
@@ -133,20 +173,36 @@ pub enum BrokerError {
         /// The broker's message, which names the limit.
         reason: String,
     },
-    /// An exchange that is to be deleted only if unused is still the source of bindings.
+    /// Another client holds the lock or the claim, or an object that is to be deleted only if unused is still used.
     #[error("can't {action}: it is in use")]
     InUse {
         /// What was tried.
         action: String,
     },
     /// The broker understood and refused; the same call will fail again.
-    #[error("can't {action}: {}{reason}", answered_status(*status))]
+    #[error("can't {action}: {}{reason}", answered_code(*code))]
     Refused {
         /// What was tried.
         action: String,
-        /// The HTTP status, or the AMQP reply code.
-        status: u16,
+        /// `None` if the server has named no code, or Redrive itself has found the problem.
+        code: Option<ReplyCode>,
         /// The broker's message, truncated to 500 characters.
+        reason: String,
+    },
+    /// A queue exists, but a node that it needs is down.
+    #[error("can't {action}: {reason}")]
+    NodeDown {
+        /// What was tried.
+        action: String,
+        /// The node, and the remedy.
+        reason: String,
+    },
+    /// A queue or an exchange was deleted while an AMQP channel used it.
+    #[error("can't {action}: {reason}")]
+    DeletedInUse {
+        /// What was tried.
+        action: String,
+        /// The broker's message, which names the object.
         reason: String,
     },
     /// The broker fails to deliver a message: seen on 4.0.5 and 4.3.6 with an AMQP 1.0 message that has an application
@@ -169,12 +225,12 @@ pub enum BrokerError {
     },
     /// The broker or a proxy failed (429, 5xx, and 400 if the call crashed inside the broker). An empty 500 on a write
     /// can also mean an invalid body, which no retry fixes (API-17).
-    #[error("can't {action}: {}", describe_failure(*status))]
+    #[error("can't {action}: {}", describe_failure(*code))]
     ServerError {
         /// What was tried.
         action: String,
-        /// The HTTP status, or the AMQP reply code.
-        status: u16,
+        /// `None` if the server has named no code, or Redrive itself has found the problem.
+        code: Option<ReplyCode>,
     },
     /// HTTP can't address this name or routing key (NAM-05, and see
     /// [`BrokerError::Unlistable`]); nothing was sent.
@@ -215,36 +271,21 @@ fn same_text(wanted: &str, found: &str) -> &'static str {
     if wanted == found { " (of another type)" } else { "" }
 }
 
-fn answered_status(status: u16) -> String {
-    if matches!(status, NO_STATUS | NODE_DOWN) {
-        String::new()
-    } else {
-        format!("the broker answers {status}: ")
+fn answered_code(code: Option<ReplyCode>) -> String {
+    code.map(|code| format!("the broker answers {code}: ")).unwrap_or_default()
+}
+
+fn describe_failure(code: Option<ReplyCode>) -> String {
+    match code {
+        Some(code) => format!("the server answers {code}"),
+        None => "the server is not ready for that".to_owned(),
     }
 }
 
-fn describe_failure(status: u16) -> String {
-    if status == NO_STATUS {
-        "the server is not ready for that".to_owned()
-    } else {
-        format!("the server answers {status}")
-    }
-}
-
-fn refused_credentials(username: &str) -> String {
+fn forbidden_user(username: Option<&str>) -> String {
     match username {
-        TOKEN_USER => "the token: check its expiry, its audience and its scopes".to_owned(),
-        _ => match username.strip_prefix(LOGIN_PREFIX) {
-            Some(login) => login.to_owned(),
-            None => format!("the user {username:?}: check username and password"),
-        },
-    }
-}
-
-fn forbidden_user(username: &str) -> String {
-    match username {
-        "" => "can't".to_owned(),
-        _ => format!("the user {username:?} has no permission to"),
+        Some(username) => format!("the user {username:?} has no permission to"),
+        None => "can't".to_owned(),
     }
 }
 
@@ -253,22 +294,6 @@ fn late_request(action: &str) -> String {
 }
 
 impl BrokerError {
-    /// `login` continues "refuses", and names the remedy.
-    #[cfg(any(feature = "nats", feature = "sqs"))]
-    pub(in crate::brokers) fn login_refused(address: String, login: &str) -> Self {
-        Self::Unauthorized { address, username: format!("{LOGIN_PREFIX}{login}") }
-    }
-
-    /// `reason` names the node and the remedy.
-    pub(in crate::brokers) fn node_down(action: String, reason: String) -> Self {
-        Self::Refused { action, status: NODE_DOWN, reason }
-    }
-
-    /// Whether a queue exists, but a node that it needs is down.
-    pub(crate) fn is_node_down(&self) -> bool {
-        matches!(self, Self::Refused { status: NODE_DOWN, .. })
-    }
-
     /// Whether the same call can succeed later without any change, so that it is worth a retry with backoff. Other
     /// errors wait for a change or a slow recheck.
     #[must_use]
@@ -282,7 +307,8 @@ impl BrokerError {
             | Self::Unlistable { .. }
             | Self::NotStarted { .. }
             | Self::TermOver
-            | Self::Refused { status: NODE_DOWN, .. }
+            | Self::NodeDown { .. }
+            | Self::DeletedInUse { .. }
             | Self::InUse { .. } => true,
             Self::AddressRefused { .. }
             | Self::Unauthorized { .. }
@@ -303,15 +329,14 @@ impl BrokerError {
     /// permission or the credentials. A replay waits for that.
     #[must_use]
     pub fn can_pass(&self) -> bool {
-        !matches!(
-            self,
+        match self {
             Self::AddressRefused { .. }
-                | Self::Inequivalent { .. }
-                | Self::Unreadable { .. }
-                | Self::Unaddressable { .. }
-                // Kafka's codes for an invalid topic, an unsupported request or format, an invalid setting, and a policy.
-                | Self::Refused { status: 17 | 35 | 40 | 42..=44 | 76, .. }
-        )
+            | Self::Inequivalent { .. }
+            | Self::Unreadable { .. }
+            | Self::Unaddressable { .. } => false,
+            Self::Refused { code: Some(ReplyCode::Kafka(code)), .. } => !PERMANENT_KAFKA_CODES.contains(code),
+            _ => true,
+        }
     }
 
     /// Whether other connection settings could help.
@@ -325,7 +350,7 @@ impl BrokerError {
                 | Self::Unauthorized { .. }
                 | Self::Tls { .. }
                 | Self::NotRabbit { .. }
-                | Self::Refused { status: 431, .. }
+                | Self::Refused { code: Some(ReplyCode::Http(HEADERS_TOO_LARGE)), .. }
         )
     }
 
@@ -344,10 +369,46 @@ impl BrokerError {
             Self::NotFound { .. } | Self::InUse { .. } | Self::TermOver => "Progressing",
             Self::QuotaExceeded { .. }
             | Self::Refused { .. }
+            | Self::NodeDown { .. }
+            | Self::DeletedInUse { .. }
             | Self::Unlistable { .. }
             | Self::Unreadable { .. }
             | Self::NotStarted { .. } => "Blocked",
             Self::Unaddressable { .. } => "InvalidSpec",
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    fn refused(code: ReplyCode) -> BrokerError {
+        BrokerError::Refused { action: String::new(), code: Some(code), reason: String::new() }
+    }
+
+    #[rstest]
+    #[case(ReplyCode::Kafka(17), false, false)]
+    #[case(ReplyCode::JetStream(17), true, false)]
+    #[case(ReplyCode::Http(431), true, true)]
+    #[case(ReplyCode::Amqp(431), true, false)]
+    #[case(ReplyCode::Http(404), true, false)]
+    fn code_of_a_refusal_counts_only_in_its_own_protocol(
+        #[case] code: ReplyCode,
+        #[case] can_pass: bool,
+        #[case] concerns_connection: bool,
+    ) {
+        let error = refused(code);
+        assert_eq!((error.can_pass(), error.concerns_connection()), (can_pass, concerns_connection));
+        assert!(!error.is_transient());
+    }
+
+    #[rstest]
+    fn refused_user_is_named_whatever_the_name_is(#[values(":app", "oauth2:token")] name: &str) {
+        let login = RefusedLogin::User(name.to_owned());
+        let error = BrokerError::Unauthorized { address: String::new(), login };
+        assert!(error.to_string().contains(&format!("{name:?}")), "{error}");
     }
 }

@@ -48,10 +48,7 @@ pub(crate) use self::collector::{
     CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction, StreamChange,
     StreamComparison, StreamDeletion, StreamDeletionMode, StreamReservation,
 };
-#[cfg(any(feature = "nats", feature = "sqs"))]
-pub(in crate::brokers) use self::error::NO_STATUS;
-pub(in crate::brokers) use self::error::TOKEN_USER;
-pub use self::error::{BrokerError, ErrorSource};
+pub use self::error::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
 pub(crate) use self::leased_queues::LeasedQueues;
 #[cfg(feature = "kafka")]
 pub(crate) use self::ledger::RecordedReopening;

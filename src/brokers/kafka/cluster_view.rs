@@ -149,7 +149,7 @@ impl ClusterView {
 
     fn uncounted(&self, topic: &str, acl: &str) -> BrokerError {
         BrokerError::Forbidden {
-            username: self.client.endpoint().user(),
+            username: Some(self.client.endpoint().user()),
             action: format!("count the waiting records of the topic {topic:?}"),
             reason: format!("grant the ACL {acl}"),
         }

@@ -279,7 +279,7 @@ impl Connection {
     pub(super) fn deliver(&self, queue: &str, limit: usize) -> Result<Vec<HeldMessage>, BrokerError> {
         if !self.may_read {
             return Err(BrokerError::Forbidden {
-                username: USER.to_owned(),
+                username: Some(USER.to_owned()),
                 action: format!("read queue {queue:?}"),
                 reason: "no read permission".to_owned(),
             });

@@ -21,7 +21,7 @@ use super::http::{CONNECT_TIMEOUT, REQUEST_TIMEOUT};
 use super::refusal::{self, bounded};
 use super::tls;
 use crate::brokers::address_guard::{AddressGuard, AddressRefused};
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 /// How long a broker waits for the leader of a quorum queue before it answers a passive declaration
 /// with 0 messages and 0 consumers (`rabbit_quorum_queue:stat/1`, 4.0 to 4.3).
@@ -362,11 +362,11 @@ pub(super) fn classify_error(
     error: lapin::Error,
 ) -> BrokerError {
     let address = endpoint.amqp.to_string();
-    let username = endpoint.credentials.username.clone();
+    let username = Some(endpoint.credentials.username.clone());
     let action = format!("{verb} in vhost {vhost:?}");
     match reply(&error) {
         Some((code::ACCESS_REFUSED, text)) if text.contains("Login was refused") => {
-            BrokerError::Unauthorized { address, username }
+            BrokerError::Unauthorized { address, login: endpoint.credentials.to_refused_login() }
         }
         Some((code::ACCESS_REFUSED, reason)) => BrokerError::Forbidden { username, action, reason },
         Some((code::NOT_ALLOWED, reason)) if reason.contains("limit") => {
@@ -376,9 +376,15 @@ pub(super) fn classify_error(
             BrokerError::VhostNotFound { vhost: vhost.to_owned() }
         }
         Some((code::NOT_ALLOWED, reason)) => BrokerError::Forbidden { username, action, reason },
+        Some((code::NOT_FOUND, reason)) if reason.starts_with("NOT_FOUND - no ") => {
+            BrokerError::DeletedInUse { action, reason }
+        }
+        Some((code::NOT_FOUND, reason)) => BrokerError::NodeDown { action, reason },
         // The channel can crash in the deletion of an exchange, for example (seen on 4.0). A retry succeeds.
-        Some((status, _)) if is_crash(&error) => BrokerError::ServerError { action, status },
-        Some((status, reason)) => BrokerError::Refused { action, status, reason },
+        Some((code, _)) if is_crash(&error) => {
+            BrokerError::ServerError { action, code: Some(ReplyCode::Amqp(code)) }
+        }
+        Some((code, reason)) => BrokerError::Refused { action, code: Some(ReplyCode::Amqp(code)), reason },
         None if matches!(error.kind(), ErrorKind::ChannelsLimitReached) => {
             let reason =
                 "the connection has all channels that the broker allows: raise its channel_max".to_owned();

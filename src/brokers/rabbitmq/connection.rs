@@ -10,7 +10,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
 
-use crate::brokers::interface::TOKEN_USER;
+use crate::brokers::interface::RefusedLogin;
 
 /// Why a Secret does not describe a broker. Each message names the key and the value to write; none repeats a value
 /// that could be secret.
@@ -46,6 +46,9 @@ impl EndpointError {
     }
 }
 
+/// The user name that AMQP sends with a token. It contains a colon, which the name of a user with a password can't.
+const TOKEN_USER: &str = "oauth2:token";
+
 /// The credentials for the broker.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credentials {
@@ -61,6 +64,13 @@ impl Credentials {
     #[must_use]
     pub fn token(&self) -> Option<&str> {
         (self.username == TOKEN_USER).then_some(&self.password)
+    }
+
+    pub(super) fn to_refused_login(&self) -> RefusedLogin {
+        match self.token() {
+            Some(_) => RefusedLogin::OAuthToken,
+            None => RefusedLogin::User(self.username.clone()),
+        }
     }
 }
 

@@ -189,10 +189,6 @@ impl ManagementHttp {
         self.address.to_string()
     }
 
-    pub(crate) fn username(&self) -> &str {
-        &self.credentials.username
-    }
-
     /// Sends a call and turns every status but 2xx and those in `also` into an
     /// error.
     pub(crate) async fn send(
@@ -222,8 +218,11 @@ impl ManagementHttp {
         let status = answer.status();
         // A body that can't be read must not hide the HTTP status.
         let body = answer.bytes(MAX_REFUSAL).await.unwrap_or_default();
-        let caller =
-            Caller { address: self.address(), username: self.username(), proved: self.proved.initialized() };
+        let caller = Caller {
+            address: self.address(),
+            credentials: &self.credentials,
+            proved: self.proved.initialized(),
+        };
         refusal::classify(&caller, status.as_u16(), &body, about)
     }
 

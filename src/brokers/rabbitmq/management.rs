@@ -21,7 +21,7 @@ use super::path;
 use super::totals_list::{SharedLists, TOTALS};
 use super::wire::QueueRow;
 use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 /// The maximum number of concurrent calls to one broker.
 pub(crate) const IN_FLIGHT: usize = 16;
@@ -367,7 +367,10 @@ impl Management {
         }
         let answer: Value = answer.json().await?;
         let Some(alarms) = answer.get("alarms").and_then(Value::as_array) else {
-            return Err(BrokerError::ServerError { action: about.to_string(), status: 503 });
+            return Err(BrokerError::ServerError {
+                action: about.to_string(),
+                code: Some(ReplyCode::Http(503)),
+            });
         };
         Ok(alarms.iter().map(alarm).collect())
     }

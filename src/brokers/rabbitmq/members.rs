@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::http::{CallDescription, ManagementCall};
 use super::management::{IN_FLIGHT, Management};
 use super::path;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 impl Management {
     /// The nodes with a member of this queue that are currently down. Empty for a classic queue.
@@ -55,7 +55,7 @@ impl Management {
         let state = match self.send(call, &[]).await {
             Ok(answer) => from_raft_states(&answer.json::<Vec<Value>>().await?),
             // RabbitMQ 4.0 fails if a member has no process. The others may have a leader, which reports statistics.
-            Err(BrokerError::ServerError { status: 500, .. }) => {
+            Err(BrokerError::ServerError { code: Some(ReplyCode::Http(500)), .. }) => {
                 let statistics = self.read_queue(vhost, queue, "?columns=messages,members").await?;
                 let has_statistics = !self.overview().await?.statistics_disabled;
                 has_no_leader(&statistics, has_statistics).then_some(Leaderless::NotStarted)

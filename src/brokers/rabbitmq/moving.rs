@@ -62,10 +62,10 @@ pub enum MoveError {
 }
 
 impl MoveError {
-    /// Whether the source queue was deleted during the move.
+    /// Whether the source queue was deleted during the move, or is on a node that has stopped.
     #[must_use]
     pub fn is_source_gone(&self) -> bool {
-        matches!(self, Self::Broker(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }))
+        matches!(self, Self::Broker(BrokerError::DeletedInUse { .. } | BrokerError::NodeDown { .. }))
     }
 
     /// Whether it fails again until a user repairs the cause.

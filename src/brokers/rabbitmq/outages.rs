@@ -14,7 +14,7 @@ use super::path;
 use super::refusal::bounded;
 use super::snapshot::ALL_QUEUES;
 use super::wire::QueueRow;
-use crate::brokers::interface::{BrokerError, ScanError};
+use crate::brokers::interface::{BrokerError, ReplyCode, ScanError};
 
 #[derive(Deserialize)]
 struct NodeRow {
@@ -54,7 +54,7 @@ impl Management {
         queues: &BTreeSet<String>,
         error: BrokerError,
     ) -> BrokerError {
-        if !matches!(error, BrokerError::ServerError { status: 500, .. }) {
+        if !matches!(error, BrokerError::ServerError { code: Some(ReplyCode::Http(500)), .. }) {
             return error;
         }
         let outages = self.outages(vhost).await;
@@ -72,5 +72,5 @@ pub(super) fn unavailable(queue: &str, outages: &BTreeMap<String, QueueOutage>) 
 }
 
 fn queue_down(queue: &str, outage: &QueueOutage) -> BrokerError {
-    BrokerError::node_down(format!("use the queue {queue:?}"), outage.to_string())
+    BrokerError::NodeDown { action: format!("use the queue {queue:?}"), reason: outage.to_string() }
 }

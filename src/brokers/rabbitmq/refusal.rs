@@ -5,7 +5,8 @@
 
 use serde_json::Value;
 
-use crate::brokers::interface::{BrokerError, TOKEN_USER};
+use super::connection::Credentials;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 /// The maximum number of characters of the broker's reason in an error message.
 const MAX_REASON: usize = 500;
@@ -36,7 +37,7 @@ impl<'a> CallDescription<'a> {
 /// The client that received the response.
 pub(crate) struct Caller<'a> {
     pub(crate) address: String,
-    pub(crate) username: &'a str,
+    pub(crate) credentials: &'a Credentials,
     /// Whether the server was verified to be RabbitMQ.
     pub(crate) proved: bool,
 }
@@ -81,25 +82,26 @@ pub(crate) fn classify(
     let not_rabbit = |why| BrokerError::NotRabbit { address: address.clone(), why };
     let refusal = ErrorBody::parse(body);
     let proved = caller.proved;
+    let code = Some(ReplyCode::Http(status));
     match (status, &refusal) {
         (401, Some(refusal)) => unauthorized(caller, refusal, proved, about),
         (401, None) => not_rabbit("it asks for credentials in another way"),
         (403, _) => forbidden(caller, refusal.filter(|_| proved).map(|r| r.reason), about),
-        (431, _) if caller.username == TOKEN_USER => {
-            BrokerError::Refused { action: about.to_string(), status, reason: LONG_TOKEN.to_owned() }
+        (431, _) if caller.credentials.token().is_some() => {
+            BrokerError::Refused { action: about.to_string(), code, reason: LONG_TOKEN.to_owned() }
         }
         (404, _) if !proved => not_rabbit("it has no /api/overview: check the path in uri"),
         (404, refusal) => not_found(caller, refusal.as_ref(), about),
-        (429 | 500.., _) => BrokerError::ServerError { action: about.to_string(), status },
+        (429 | 500.., _) => BrokerError::ServerError { action: about.to_string(), code },
         (400, Some(refusal)) if proved => bad_request(caller, &refusal.reason, about),
         (405 | 406, None) if proved => {
             let reason = "a proxy in front of it may change paths or methods".to_owned();
-            BrokerError::Refused { action: about.to_string(), status, reason }
+            BrokerError::Refused { action: about.to_string(), code, reason }
         }
         (_, refusal) if proved => {
             let reason =
                 refusal.as_ref().map_or_else(|| "(without a reason)".to_owned(), |r| r.reason.clone());
-            BrokerError::Refused { action: about.to_string(), status, reason }
+            BrokerError::Refused { action: about.to_string(), code, reason }
         }
         _ => not_rabbit("it does not know /api/overview"),
     }
@@ -121,13 +123,16 @@ fn unauthorized(
     if refusal.error == "not_authorised" {
         return forbidden(caller, proved.then(|| refusal.reason.clone()), about);
     }
-    BrokerError::Unauthorized { address: caller.address.clone(), username: caller.username.to_owned() }
+    BrokerError::Unauthorized {
+        address: caller.address.clone(),
+        login: caller.credentials.to_refused_login(),
+    }
 }
 
 fn forbidden(caller: &Caller<'_>, reason: Option<String>, about: &CallDescription<'_>) -> BrokerError {
     let reason = reason.filter(|text| !text.is_empty());
     BrokerError::Forbidden {
-        username: caller.username.to_owned(),
+        username: Some(caller.credentials.username.clone()),
         action: about.to_string(),
         reason: reason.unwrap_or_else(|| "it lacks a permission or a tag such as management".to_owned()),
     }
@@ -154,7 +159,7 @@ fn not_found(caller: &Caller<'_>, refusal: Option<&ErrorBody>, about: &CallDescr
         ("Object Not Found", _) => {
             BrokerError::NotFound { action: about.to_string(), reason: "it does not exist".to_owned() }
         }
-        _ => BrokerError::ServerError { action: about.to_string(), status: 404 },
+        _ => BrokerError::ServerError { action: about.to_string(), code: Some(ReplyCode::Http(404)) },
     }
 }
 
@@ -187,9 +192,9 @@ fn bad_request(caller: &Caller<'_>, reason: &str, about: &CallDescription<'_>) -
         return BrokerError::NotStarted { action };
     }
     if is_crash(reason) {
-        return BrokerError::ServerError { action, status: 400 };
+        return BrokerError::ServerError { action, code: Some(ReplyCode::Http(400)) };
     }
-    BrokerError::Refused { action, status: 400, reason: reason.to_owned() }
+    BrokerError::Refused { action, code: Some(ReplyCode::Http(400)), reason: reason.to_owned() }
 }
 
 /// Whether the call crashed inside the broker, which is not a refusal. 4.3 crashes if a queue is deleted while a
@@ -235,7 +240,8 @@ mod tests {
 
     #[test]
     fn status_431_is_reported_as_a_token_that_is_too_long() {
-        let caller = Caller { address: "rabbit:15672".to_owned(), username: TOKEN_USER, proved: false };
+        let credentials = &crate::brokers::rabbitmq::connection::parse_token("token").unwrap();
+        let caller = Caller { address: "rabbit:15672".to_owned(), credentials, proved: false };
         let error = classify(&caller, 431, b"", &CallDescription::new("read", "the overview", ""));
         assert!(error.to_string().contains("the token is too long"), "{error}");
     }

@@ -10,7 +10,7 @@ use super::lenient::Row;
 use super::management::Management;
 use super::path;
 use super::wire::{BindingArguments, BindingRow, ExchangeRow, PolicyRow, QueueRow};
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 /// Configuration without statistics is fresh (API-01: 0.01 s instead of up to
 /// 8.7 s after a change). The totals are current for classic queues and up to
@@ -112,7 +112,7 @@ impl Management {
 
     async fn bindings(&self, vhost: &str, each: impl FnMut(BindingRow)) -> Result<(), BrokerError> {
         match self.list("bindings", BINDINGS, vhost, each).await {
-            Err(BrokerError::ServerError { status: 500, .. }) => {
+            Err(BrokerError::ServerError { code: Some(ReplyCode::Http(500)), .. }) => {
                 Err(BrokerError::Unlistable { vhost: vhost.to_owned() })
             }
             result => result,

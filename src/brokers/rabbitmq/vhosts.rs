@@ -8,7 +8,7 @@ use super::lenient::{Row, Scalar, take};
 use super::management::Management;
 use super::path;
 use super::wire::queue_type;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 const DEFAULT_TYPES: &str = "?disable_stats=true&columns=name,default_queue_type";
 
@@ -43,7 +43,9 @@ impl Management {
             path::api(&["vhosts"]).map(|path| ManagementCall::get(path, DEFAULT_TYPES, about))
         };
         match self.send(new_call()?, &[]).await {
-            Err(BrokerError::ServerError { status: 500, .. }) => self.send(new_call()?, &[]).await,
+            Err(BrokerError::ServerError { code: Some(ReplyCode::Http(500)), .. }) => {
+                self.send(new_call()?, &[]).await
+            }
             answer => answer,
         }
     }

@@ -20,8 +20,8 @@ use super::transfer::SqsTransfer;
 use super::writer::{SqsWriter, open_room};
 use crate::brokers::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
-    LeasedQueues, ListedQueue, NO_STATUS, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError,
-    Transfer, unless_missing,
+    LeasedQueues, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
 
@@ -46,7 +46,7 @@ impl Sqs {
     async fn require_counts(&self, queue: &str) -> Result<QueueCounts, BrokerError> {
         self.read_counts(queue).await?.ok_or_else(|| BrokerError::Refused {
             action: format!("count the messages of {queue:?}"),
-            status: NO_STATUS,
+            code: None,
             reason: "it reports no counts".to_owned(),
         })
     }

@@ -42,16 +42,25 @@ pub(in crate::console) enum ConsoleRestoreError {
     #[error("the queue was deleted with the restored messages: declare it, and restore the whole file")]
     QueueDeleted,
     #[error("{source}. {progress}")]
-    Stopped { source: Box<RestoreError>, progress: String },
+    Stopped { source: Box<RestoreError>, progress: String, can_continue: bool },
 }
 
 impl ConsoleRestoreError {
     pub(in crate::console) fn describe(&self) -> String {
         let text = self.to_string();
         let text = truncate(&text, MAX_ERROR).trim_end_matches('.');
-        let flags = if text.contains(" --") { " For that, run redrive restore with this file." } else { "" };
+        let flags = if self.needs_flag() { " For that, run redrive restore with this file." } else { "" };
         let is_untouched = !matches!(self, Self::Stopped { .. } | Self::QueueDeleted);
         format!("{text}.{flags}{}", if is_untouched { " No message was restored." } else { "" })
+    }
+
+    /// Whether the remedy is a flag of `redrive restore`.
+    fn needs_flag(&self) -> bool {
+        match self {
+            Self::Check(error) => error.needs_flag(),
+            Self::Stopped { source, can_continue, .. } => *can_continue || source.needs_flag(),
+            Self::Upload(_) | Self::OpenQueue(_) | Self::Task(_) | Self::QueueDeleted => false,
+        }
     }
 }
 
@@ -185,6 +194,7 @@ impl ConsoleRestore {
         let progress = open.restore.close().await;
         self.state().may_have_published = progress.may_have_published();
         self.state().ledger_note = progress.describe_ledger(words);
+        let can_continue = progress.can_continue();
         let progress = progress.describe_stop(words);
         let Err(error) = result else { return Ok(()) };
         if matches!(error, RestoreError::Write(QueueWriteError::Deleted)) {
@@ -192,7 +202,7 @@ impl ConsoleRestore {
         }
         // If the console is stopping, no page can show how to continue.
         tracing::warn!(queue = self.queue, sha256 = self.sha256, progress, "a restore has stopped");
-        Err(ConsoleRestoreError::Stopped { source: Box::new(error), progress })
+        Err(ConsoleRestoreError::Stopped { source: Box::new(error), progress, can_continue })
     }
 
     fn log(&self, phase: &str) {

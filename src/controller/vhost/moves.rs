@@ -176,12 +176,15 @@ impl Moves {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::brokers::interface::BrokerError;
+    use crate::brokers::interface::{BrokerError, ReplyCode};
 
-    fn refused(status: u16) -> MoveError {
-        let action = "move from queue \"a\"".to_owned();
-        let reason = "no".to_owned();
-        MoveError::Broker(BrokerError::Refused { action, status, reason })
+    fn refused() -> MoveError {
+        let code = Some(ReplyCode::Amqp(541));
+        MoveError::Broker(BrokerError::Refused { action: String::new(), code, reason: String::new() })
+    }
+
+    fn deleted() -> MoveError {
+        MoveError::Broker(BrokerError::DeletedInUse { action: String::new(), reason: String::new() })
     }
 
     #[test]
@@ -190,14 +193,14 @@ mod tests {
         let moved = Move { from: "a".to_owned(), to: "b".to_owned() };
         let is_reported = |moves: &Moves| !moves.report(std::slice::from_ref(&moved)).failed.is_empty();
         moves.seen.insert(moved.from.clone(), Instant::now());
-        moves.ended(moved.clone(), Some(refused(541)));
+        moves.ended(moved.clone(), Some(refused()));
         moves.forget_old();
         assert!(is_reported(&moves));
         moves.seen.clear();
         moves.forget_old();
         assert!(!is_reported(&moves), "another migration has not tried it yet");
 
-        moves.ended(moved.clone(), Some(refused(404)));
+        moves.ended(moved.clone(), Some(deleted()));
         assert!(!is_reported(&moves), "the queue was deleted, so that nothing is left to move");
     }
 }

@@ -80,7 +80,7 @@ impl VhostWorker {
             // and lists queues that can't be read individually, such as a classic queue whose node is down.
             match self.management.read_objects_with_totals(&self.key.vhost, &names, &self.totals).await {
                 Err(BrokerError::VhostNotFound { .. } | BrokerError::ServerError { .. }) => {}
-                Err(error) if error.is_node_down() => {}
+                Err(BrokerError::NodeDown { .. }) => {}
                 observed => return Ok(self.finish_read(broker, observed?, Some(names), began)),
             }
         }

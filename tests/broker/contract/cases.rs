@@ -3,7 +3,7 @@
 use lapin::options::{BasicGetOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Confirmation};
-use redrive::brokers::interface::BrokerError;
+use redrive::brokers::interface::{BrokerError, ReplyCode};
 use redrive::brokers::rabbitmq::{Declared, Removed};
 use redrive_topology::model::{ApplyTo, Args, Exchange, Queue, QueueType};
 use redrive_topology::validate::MAX_TTL;
@@ -200,7 +200,10 @@ async fn the_longest_ttl_is_ten_years(#[values(V43, V40)] version: Version) {
         };
         for ttl in [MAX_TTL + 1, -1] {
             let result = put(ttl).await;
-            assert!(matches!(result, Err(BrokerError::Refused { status: 400, .. })), "{ttl}: {result:?}");
+            assert!(
+                matches!(result, Err(BrokerError::Refused { code: Some(ReplyCode::Http(400)), .. })),
+                "{ttl}: {result:?}"
+            );
         }
     })
     .await;

@@ -68,7 +68,7 @@ async fn stopped_queue_is_not_reported_as_missing() {
         set_state("stopped");
         let counted = amqp::ready_count(&v.connection, &V43.endpoint(), &v.name, "q").await;
         set_state("live");
-        assert!(matches!(counted, Err(BrokerError::Refused { status: 404, .. })), "{counted:?}");
+        assert!(matches!(counted, Err(BrokerError::NodeDown { .. })), "{counted:?}");
     })
     .await;
 }

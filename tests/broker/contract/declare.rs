@@ -1,7 +1,7 @@
 //! The broker's responses to declarations, bindings and deletions.
 
 use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::interface::BrokerError;
+use redrive::brokers::interface::{BrokerError, ReplyCode};
 use redrive::brokers::rabbitmq::{BrokerMeter, Declared, Management, Removed, WriteSupervision};
 use redrive::ops::term::Term;
 use redrive_topology::model::{Arg, Binding, Destination, Exchange, Queue, QueueType};
@@ -52,7 +52,10 @@ async fn declaration_distinguishes_created_existing_and_inequivalent_queues(#[ca
         assert!(error.to_string().contains("of another type"), "{error}");
         assert!(!error.is_transient());
         let fresh = put(&queue("other", QueueType::Quorum, [("x-message-ttl", "30000".into())])).await;
-        assert!(matches!(fresh, Err(BrokerError::Refused { status: 400, .. })), "{fresh:?}");
+        assert!(
+            matches!(fresh, Err(BrokerError::Refused { code: Some(ReplyCode::Http(400)), .. })),
+            "{fresh:?}"
+        );
     })
     .await;
 }

@@ -1,6 +1,6 @@
 //! Names and routing keys that need encoding.
 
-use redrive::brokers::interface::BrokerError;
+use redrive::brokers::interface::{BrokerError, ReplyCode};
 use redrive::brokers::rabbitmq::{Declared, Removed};
 use redrive_topology::model::{Args, Binding, Destination, Queue, QueueType};
 use rstest::rstest;
@@ -136,7 +136,7 @@ async fn a_queue_name_may_have_255_bytes_and_no_more(#[values(V43, V40)] version
         v.queue(&"é".repeat(127), QueueType::Quorum, []).await;
         let queue = Queue { name: "é".repeat(128), kind: QueueType::Quorum, arguments: Args::new() };
         let error = v.management.put_queue(&v.name, &queue).await.unwrap_err();
-        assert!(matches!(error, BrokerError::Refused { status: 400, .. }), "{error:?}");
+        assert!(matches!(error, BrokerError::Refused { code: Some(ReplyCode::Http(400)), .. }), "{error:?}");
     })
     .await;
 }

@@ -1,6 +1,6 @@
 //! The effects of policies, and which policies the broker accepts.
 
-use redrive::brokers::interface::BrokerError;
+use redrive::brokers::interface::{BrokerError, ReplyCode};
 use redrive::brokers::rabbitmq::Declared;
 use redrive_topology::model::{ApplyTo, Arg, Policy, Queue, QueueType};
 use redrive_topology::names::exact_pattern;
@@ -117,7 +117,10 @@ async fn policy_with_an_unknown_key_or_a_mistyped_number_is_refused(#[values(V43
             ("message-ttl", Arg::Other("3e4".to_owned())),
         ] {
             let error = v.management.put_policy(&v.name, &policy("^q\\z", [(key, value)])).await.unwrap_err();
-            assert!(matches!(error, BrokerError::Refused { status: 400, .. }), "{key}: {error:?}");
+            assert!(
+                matches!(error, BrokerError::Refused { code: Some(ReplyCode::Http(400)), .. }),
+                "{key}: {error:?}"
+            );
             assert!(!error.to_string().contains("&lt;"), "{error}");
         }
     })
@@ -142,7 +145,10 @@ async fn delayed_retry_keys_are_refused_by_4_0_and_taken_by_4_3(#[case] version:
         let result = v.management.put_policy(&v.name, &delayed).await;
         match version {
             V43 => assert_eq!(result.unwrap(), Declared::Created),
-            _ => assert!(matches!(result, Err(BrokerError::Refused { status: 400, .. })), "{result:?}"),
+            _ => assert!(
+                matches!(result, Err(BrokerError::Refused { code: Some(ReplyCode::Http(400)), .. })),
+                "{result:?}"
+            ),
         }
     })
     .await;

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use redrive::brokers::interface::BrokerError;
+use redrive::brokers::interface::{BrokerError, ReplyCode};
 use redrive::brokers::rabbitmq::{ObjectNames, Removed};
 use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 use redrive_topology::model::{Args, Queue, QueueType};
@@ -65,7 +65,11 @@ const CRASH: &str = r#"{"error":"bad_request","reason":"Request to node rabbit@a
 async fn crash_inside_the_broker_is_a_transient_error(#[case] body: &'static str, #[case] again: bool) {
     let fake = Fake::rabbit(move |_, _| Answer::json(400, body));
     let error = client(fake.address).put_queue("/", &queue()).await.unwrap_err();
-    assert_eq!(matches!(error, BrokerError::ServerError { status: 400, .. }), again, "{error:?}");
+    assert_eq!(
+        matches!(error, BrokerError::ServerError { code: Some(ReplyCode::Http(400)), .. }),
+        again,
+        "{error:?}"
+    );
     assert_eq!(error.is_transient(), again, "{error:?}");
 }
 

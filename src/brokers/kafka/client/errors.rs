@@ -9,7 +9,7 @@ use krafka::error::ErrorCode;
 use krafka::{KrafkaError, ProtocolErrorKind};
 use rustls::CertificateError;
 
-use crate::brokers::interface::{BrokerError, ErrorSource, TOKEN_USER};
+use crate::brokers::interface::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
 use crate::brokers::kafka::config::{KafkaEndpoint, Sasl};
 use crate::brokers::rabbitmq::tls;
 
@@ -101,14 +101,14 @@ impl KafkaCall<'_> {
 
     fn forbidden_because(self, endpoint: &KafkaEndpoint, reason: String) -> BrokerError {
         tracing::debug!(action = self.action(), reason, "an ACL is missing");
-        BrokerError::Forbidden { username: endpoint.user(), action: self.action(), reason }
+        BrokerError::Forbidden { username: Some(endpoint.user()), action: self.action(), reason }
     }
 
     pub(super) fn refused(self, code: ErrorCode, reason: &str) -> BrokerError {
         let reason =
             reason.chars().filter(|character| !character.is_control()).take(MAX_REASON_LENGTH).collect();
         tracing::debug!(action = self.action(), ?code, "Kafka has refused a request");
-        BrokerError::Refused { action: self.action(), status: status(code), reason }
+        BrokerError::Refused { action: self.action(), code: to_reply_code(code), reason }
     }
 
     pub(super) fn to_broker_error(self, endpoint: &KafkaEndpoint, error: KrafkaError) -> BrokerError {
@@ -152,7 +152,7 @@ impl KafkaCall<'_> {
             ),
             code if code.is_retriable() => {
                 tracing::debug!(action = self.action(), ?code, "Kafka can't serve a request now");
-                BrokerError::ServerError { action: format!("{} ({code:?})", self.action()), status: status(code) }
+                BrokerError::ServerError { action: format!("{} ({code:?})", self.action()), code: to_reply_code(code) }
             }
             code => self.refused(code, format!("{code:?} {message}").trim_end()),
         }
@@ -163,9 +163,9 @@ fn uses_iam(endpoint: &KafkaEndpoint) -> bool {
     matches!(endpoint.sasl, Some(Sasl::Iam(_)))
 }
 
-/// The only negative code, an unknown error, becomes 0.
-fn status(code: ErrorCode) -> u16 {
-    u16::try_from(code.to_i16()).unwrap_or_default()
+/// `None` for the only negative code, which stands for an unknown error.
+fn to_reply_code(code: ErrorCode) -> Option<ReplyCode> {
+    Some(code.to_i16()).filter(|code| *code > 0).map(ReplyCode::Kafka)
 }
 
 pub(super) fn check_code(code: ErrorCode) -> krafka::Result<()> {
@@ -204,8 +204,9 @@ fn connection_error(endpoint: &KafkaEndpoint, error: KrafkaError) -> BrokerError
         KrafkaError::Auth { .. } => {
             tracing::debug!(address, "Kafka has refused the login");
             let has_token = matches!(endpoint.sasl, Some(Sasl::OAuth(_)));
-            let username = if has_token { TOKEN_USER.to_owned() } else { endpoint.user() };
-            return BrokerError::Unauthorized { address, username };
+            let login =
+                if has_token { RefusedLogin::OAuthToken } else { RefusedLogin::User(endpoint.user()) };
+            return BrokerError::Unauthorized { address, login };
         }
         KrafkaError::Timeout { .. } | KrafkaError::DeliveryTimeout { .. } => {
             return BrokerError::Timeout { address, action: None, source };

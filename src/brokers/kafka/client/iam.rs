@@ -24,7 +24,7 @@ impl IamProvider {
                 Ok(SqsClient::new(Arc::new(SqsEndpoint::new(&login.region, source.clone()))))
             }
             IamIdentity::UnboundRole(arn) => Err(BrokerError::Forbidden {
-                username: String::new(),
+                username: None,
                 action: format!("use role {arn:?}"),
                 reason: "only the Secret of a pipeline can name a role, so use access keys".to_owned(),
             }),

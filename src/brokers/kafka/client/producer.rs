@@ -18,7 +18,7 @@ use super::connection::{ConnectionUse, KafkaClient};
 use super::errors::{KafkaCall, Operation};
 use super::metadata::describe;
 use super::quota::MAX_QUOTA_WAIT;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 /// Unless a quota applies.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -57,7 +57,7 @@ impl From<ProduceError> for BrokerError {
             ProduceError::Broker(error) => error,
             ProduceError::Rejected(reason) => Self::Refused {
                 action: "publish a record".to_owned(),
-                status: ErrorCode::InvalidRecord.to_i16().unsigned_abs(),
+                code: Some(ReplyCode::Kafka(ErrorCode::InvalidRecord.to_i16())),
                 reason,
             },
         }

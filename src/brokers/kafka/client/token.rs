@@ -12,7 +12,7 @@ use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::address_guard::{AddressGuard, AddressRefused};
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, RefusedLogin, ReplyCode};
 use crate::brokers::kafka::config::{
     OAuthSettings, TokenEndpoint, TokenSource, read_token_file, token_claims,
 };
@@ -130,13 +130,13 @@ impl TokenProvider {
             400 | 401 | 403 => {
                 return Err(BrokerError::Unauthorized {
                     address: self.name(),
-                    username: endpoint.client_id.clone(),
+                    login: RefusedLogin::User(endpoint.client_id.clone()),
                 });
             }
             status => {
                 return Err(BrokerError::ServerError {
                     action: format!("get a token from {}", self.name()),
-                    status,
+                    code: Some(ReplyCode::Http(status)),
                 });
             }
         }

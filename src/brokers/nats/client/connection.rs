@@ -172,7 +172,7 @@ impl NatsConnection {
             }
             SubjectUse::Subscribe(subject) => format!("allow it to subscribe to {}", printable(subject)),
         };
-        let username = self.endpoint.user();
+        let username = Some(self.endpoint.user());
         NatsErrorKind::Forbidden.with(BrokerError::Forbidden { username, action: action.to_owned(), reason })
     }
 
@@ -188,7 +188,7 @@ impl NatsConnection {
         NatsErrorKind::Unanswered.with(match end {
             NatsConnectionEnd::Lost => lost(&self.endpoint),
             NatsConnectionEnd::InboxDenied => BrokerError::Forbidden {
-                username: self.endpoint.user(),
+                username: Some(self.endpoint.user()),
                 action: "receive answers".to_owned(),
                 reason: format!(
                     "allow it to subscribe to {}.>, or name its prefix with --inbox-prefix, or inboxPrefix in the Secret",

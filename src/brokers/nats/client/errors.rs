@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::brokers::interface::{BrokerError, NO_STATUS};
+use crate::brokers::interface::{BrokerError, ReplyCode};
 
 const MAX_REASON_LENGTH: usize = 500;
 
@@ -48,10 +48,10 @@ impl NatsErrorKind {
     }
 
     pub(in crate::brokers::nats) fn because(self, action: &str, reason: &str) -> NatsError {
-        self.with_status(action, NO_STATUS, reason)
+        self.with_code(action, None, reason)
     }
 
-    fn with_status(self, action: &str, status: u16, reason: &str) -> NatsError {
+    fn with_code(self, action: &str, code: Option<ReplyCode>, reason: &str) -> NatsError {
         let action = action.to_owned();
         let reason = printable(reason);
         tracing::debug!(action, kind = ?self, "a request to NATS has failed");
@@ -59,9 +59,9 @@ impl NatsErrorKind {
             Self::NoResponders | Self::StreamNotFound | Self::ConsumerNotFound | Self::MessageNotFound => {
                 BrokerError::NotFound { action, reason }
             }
-            Self::Unavailable => BrokerError::ServerError { action: format!("{action} ({reason})"), status },
+            Self::Unavailable => BrokerError::ServerError { action: format!("{action} ({reason})"), code },
             Self::Full | Self::NoStorage => BrokerError::QuotaExceeded { action, reason },
-            _ => BrokerError::Refused { action, status, reason },
+            _ => BrokerError::Refused { action, code, reason },
         })
     }
 }
@@ -83,7 +83,8 @@ pub(super) struct JetStreamRefusal {
 
 impl JetStreamRefusal {
     pub(super) fn into_error(self, action: &str) -> NatsError {
-        self.kind().with_status(action, self.err_code, &self.description)
+        let code = (self.err_code != 0).then_some(ReplyCode::JetStream(self.err_code));
+        self.kind().with_code(action, code, &self.description)
     }
 
     /// The codes are those of `server/errors.json` in nats-server. 10057 and 10077 wrap the errors of the store.

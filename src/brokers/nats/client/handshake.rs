@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 use super::signals::NatsSignals;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::dial::{allowed_addresses, connect_error};
-use crate::brokers::interface::{BrokerError, NO_STATUS};
+use crate::brokers::interface::{BrokerError, RefusedLogin};
 use crate::brokers::nats::credentials::NatsCredentials;
 use crate::brokers::nats::endpoint::NatsEndpoint;
 use crate::brokers::rabbitmq::connection::BrokerAddress;
@@ -181,18 +181,12 @@ fn explain(endpoint: &NatsEndpoint, server: &BrokerAddress, error: &ConnectError
 fn login_error(address: String, credentials: &NatsCredentials) -> BrokerError {
     tracing::debug!(address, "NATS has refused the login");
     let login = match credentials {
-        NatsCredentials::Password { user, .. } => {
-            return BrokerError::Unauthorized { address, username: user.clone() };
-        }
-        NatsCredentials::Anonymous => {
-            "clients without a login: give credentials, an nkey, a token or a password"
-        }
-        NatsCredentials::Token(_) => "the token: check it. A user name without a password counts as a token",
-        NatsCredentials::Key { .. } => {
-            "the credentials: check their expiry, and that it knows the user or account"
-        }
+        NatsCredentials::Password { user, .. } => RefusedLogin::User(user.clone()),
+        NatsCredentials::Anonymous => RefusedLogin::NatsAnonymous,
+        NatsCredentials::Token(_) => RefusedLogin::NatsToken,
+        NatsCredentials::Key { .. } => RefusedLogin::NatsKey,
     };
-    BrokerError::login_refused(address, login)
+    BrokerError::Unauthorized { address, login }
 }
 
 fn check_version(server: &BrokerAddress, version: &str) -> Result<(), BrokerError> {
@@ -202,5 +196,5 @@ fn check_version(server: &BrokerAddress, version: &str) -> Result<(), BrokerErro
         None => "its version is unknown".to_owned(),
     };
     let reason = format!("{found}: upgrade it to {} or later", NatsVersion::MINIMUM);
-    Err(BrokerError::Refused { action: format!("use {server}"), status: NO_STATUS, reason })
+    Err(BrokerError::Refused { action: format!("use {server}"), code: None, reason })
 }

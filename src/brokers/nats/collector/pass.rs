@@ -15,7 +15,7 @@ use super::copy::{BatchCopier, BatchInterruption};
 use super::history::FailureHistory;
 use super::missed::MissedSearch;
 use super::recent::RecentMessages;
-use crate::brokers::interface::{BrokerError, NO_STATUS};
+use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::NatsErrorKind;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
@@ -97,7 +97,7 @@ impl CollectorPass {
         }
         Err(BrokerError::ServerError {
             action: format!("store the dead letters of {}", streams.name),
-            status: NO_STATUS,
+            code: None,
         })
     }
 

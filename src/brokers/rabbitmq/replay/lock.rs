@@ -94,7 +94,7 @@ async fn explain_stale_lock(from: &ReplayedQueue, management: &Management) -> Op
          forget_cluster_node",
         outage.name_nodes()
     );
-    Some(BrokerError::node_down(format!("read the queue {:?}", from.queue), reason))
+    Some(BrokerError::NodeDown { action: format!("read the queue {:?}", from.queue), reason })
 }
 
 /// As [`acquire_within`]. Returns false if the user may not take the lock, and the policy permits that.

@@ -39,7 +39,7 @@ impl PassEnd<'_> {
         let has_lost_leader = !self.channels.unproven_acks().is_stable(Instant::now());
         if has_lost_leader && self.has_unproven_acks() && self.wait_for_queue(false).await? > expected {
             let action = format!("acknowledge messages of {:?}", self.from.queue);
-            return Err(BrokerError::node_down(action, "the queue has lost its leader".to_owned()));
+            return Err(BrokerError::NodeDown { action, reason: "the queue has lost its leader".to_owned() });
         }
         *self.channels.unproven_acks() = UnprovenAcks::default();
         Ok(())

@@ -112,7 +112,7 @@ impl<'a> ObjectCheck<'a> {
         let Some(watch) = self.watch_target(messages.clone()).await? else { return Ok(Default::default()) };
         let mut listed = watch.current();
         if let Some(why) = listed.outages.hold {
-            return Err(BrokerError::node_down("replay now".to_owned(), why));
+            return Err(BrokerError::NodeDown { action: "replay now".to_owned(), reason: why });
         }
         let depths = self.reader.depths(listed.counted_queues()).await?;
         let mut findings = exit_findings(&listed, &watch.permit(&depths, RunDepth::default()));

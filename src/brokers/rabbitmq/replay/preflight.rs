@@ -121,7 +121,7 @@ impl PreflightReader<'_> {
                     Err(BrokerError::Forbidden { .. }) => {
                         (self.management.listed_counts(self.vhost, &name).await?, true)
                     }
-                    Err(error) if error.is_node_down() => continue,
+                    Err(BrokerError::NodeDown { .. }) => continue,
                     counts => (counts?, false),
                 };
             if let Some(PassiveDeclaration { ready, consumers }) = counts {

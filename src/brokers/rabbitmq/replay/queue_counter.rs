@@ -151,7 +151,7 @@ impl QueueCounter {
                     tracing::info!(%error, queue, "counting the queue through the management API");
                     self.forbidden.lock().await.insert(queue.to_owned());
                 }
-                Err(error) if error.is_node_down() => return Ok(CountedQueue::Unknown),
+                Err(BrokerError::NodeDown { .. }) => return Ok(CountedQueue::Unknown),
                 Err(error) => return Err(error),
             }
         }

@@ -37,7 +37,7 @@ impl ReplayedQueue {
         }
         let Some(outage) = management.cluster_outage(&self.vhost).await else { return error };
         let action = format!("read the queue {:?}", self.queue);
-        BrokerError::node_down(action, format!("the cluster has no majority, because {outage}"))
+        BrokerError::NodeDown { action, reason: format!("the cluster has no majority, because {outage}") }
     }
 
     /// Makes an AMQP call with the request timeout. `action` describes it in errors.

@@ -99,7 +99,7 @@ impl VhostReader {
             };
             let mut statistics = to_statistics(&columns);
             let totals = match self.management.totals(&self.vhost, &queue).await {
-                Err(error) if error.is_node_down() => return Ok((queue, QueueStatistics::default())),
+                Err(BrokerError::NodeDown { .. }) => return Ok((queue, QueueStatistics::default())),
                 totals => totals?,
             };
             // The totals are newer, and are reported even without statistics.

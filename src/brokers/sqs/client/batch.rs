@@ -9,7 +9,7 @@ use super::SqsClient;
 use super::call::AwsCall;
 use super::errors::{AwsError, AwsErrorKind, CallFailure, INVALID_RECEIPT};
 use super::retry::{Backoff, REQUEST_TIMEOUT, call_once};
-use crate::brokers::interface::{BrokerError, NO_STATUS};
+use crate::brokers::interface::BrokerError;
 
 pub(crate) const MAX_BATCH_ENTRIES: usize = 10;
 const MAX_BATCH_BYTES: usize = 1 << 20;
@@ -36,11 +36,9 @@ impl EntryError {
     pub(crate) fn into_broker_error(self, action: &str) -> BrokerError {
         match self {
             Self::Failed(error) | Self::InDoubt(error) => error,
-            Self::Rejected { .. } => BrokerError::Refused {
-                action: action.to_owned(),
-                status: NO_STATUS,
-                reason: self.to_string(),
-            },
+            Self::Rejected { .. } => {
+                BrokerError::Refused { action: action.to_owned(), code: None, reason: self.to_string() }
+            }
         }
     }
 

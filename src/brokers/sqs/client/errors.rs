@@ -6,7 +6,7 @@ use std::sync::Arc;
 use aws_sdk_sqs::error::{ProvideErrorMetadata, SdkError};
 
 use super::call::AwsCall;
-use crate::brokers::interface::{BrokerError, ErrorSource};
+use crate::brokers::interface::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
 use crate::brokers::rabbitmq::tls;
 
 const MAX_REASON_LENGTH: usize = 500;
@@ -101,32 +101,34 @@ impl AwsError {
         let action = call.action();
         let status = self.status;
         tracing::debug!(action, status, code = self.code, "AWS has refused a request");
+        let code = Some(ReplyCode::Http(status));
+        // In a refusal, 404 would read as a missing queue, which has an error of its own.
+        let refusal_code = code.filter(|_| status != 404);
         let answer = format!("{} {}", self.code, self.message).trim().to_owned();
         match self.kind() {
             AwsErrorKind::Throttled | AwsErrorKind::Internal if self.code.is_empty() => {
-                BrokerError::ServerError { action, status }
+                BrokerError::ServerError { action, code }
             }
             AwsErrorKind::Throttled | AwsErrorKind::Internal => {
-                BrokerError::ServerError { action: format!("{action} ({})", self.code), status }
+                BrokerError::ServerError { action: format!("{action} ({})", self.code), code }
             }
             // The answer can quote the signed request, with its session token.
-            AwsErrorKind::InvalidCredentials => BrokerError::login_refused(
-                address,
-                "the credentials: check the keys, their expiry, the clock, and that the region is enabled",
-            ),
+            AwsErrorKind::InvalidCredentials => {
+                BrokerError::Unauthorized { address, login: RefusedLogin::AwsKeys }
+            }
             AwsErrorKind::Denied => BrokerError::Forbidden {
-                username,
+                username: Some(username),
                 action,
                 reason: format!("it needs {} ({answer})", call.iam_action()),
             },
             AwsErrorKind::KeyDenied => BrokerError::Forbidden {
-                username,
+                username: Some(username),
                 action,
                 reason: format!("{} ({answer})", call.key_permission()),
             },
             AwsErrorKind::KeyUnusable => {
                 let reason = format!("check that its KMS key exists, is enabled and is symmetric ({answer})");
-                BrokerError::Refused { action, status, reason }
+                BrokerError::Refused { action, code: refusal_code, reason }
             }
             AwsErrorKind::Missing => call.not_found(),
             AwsErrorKind::TooManyHidden => {
@@ -137,10 +139,10 @@ impl AwsError {
             _ if answer.is_empty() => {
                 let reason =
                     format!("this is no answer of {}: check AWS_ENDPOINT_URL and any proxy", call.service());
-                BrokerError::Refused { action, status, reason }
+                BrokerError::Refused { action, code: refusal_code, reason }
             }
             AwsErrorKind::InvalidEntry | AwsErrorKind::Other => {
-                BrokerError::Refused { action, status, reason: answer }
+                BrokerError::Refused { action, code: refusal_code, reason: answer }
             }
         }
     }

@@ -57,7 +57,7 @@ impl SqsClient {
                 && self.caller().await?.is_some_and(|caller| caller.account != *account)
             {
                 return Err(BrokerError::Forbidden {
-                    username: self.user(),
+                    username: Some(self.user()),
                     action: format!("list the queues of account {account}"),
                     reason: "SQS lists only the user's own: name a queue, or use a role of that account"
                         .to_owned(),

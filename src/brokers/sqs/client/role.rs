@@ -18,7 +18,7 @@ pub(super) async fn assume_role(
 ) -> Result<Credentials, BrokerError> {
     let id = &role.external_id;
     let refuse = |why: &str| BrokerError::Forbidden {
-        username: String::new(),
+        username: None,
         action: format!("use role {:?}", role.arn),
         reason: format!(
             "{why}: its trust policy must have the condition StringEquals with sts:ExternalId {id:?}"

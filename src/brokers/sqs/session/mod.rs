@@ -31,7 +31,7 @@ use super::queue::SqsQueue;
 use super::reader::read_refusal;
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{
-    BrokerError, CountedQueue, DeadLetterQueue, NO_STATUS, PendingPublish, ReadCommand, Requeue, ScanError,
+    BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
 use crate::brokers::session_tasks::SessionTasks;
@@ -125,7 +125,7 @@ impl SqsSession {
 fn require_count(queue: &str, counts: Option<QueueCounts>) -> Result<u64, BrokerError> {
     counts.map(QueueCounts::total).ok_or_else(|| BrokerError::ServerError {
         action: format!("count the messages of queue {queue:?} (SQS reports no count)"),
-        status: NO_STATUS,
+        code: None,
     })
 }
 

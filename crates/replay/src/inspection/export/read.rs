@@ -56,6 +56,22 @@ pub enum ExportLineError {
     MissingEnd(u64),
 }
 
+impl ExportLineError {
+    /// Whether its remedy is a flag of the command line.
+    pub fn needs_flag(&self) -> bool {
+        match self {
+            Self::MissingBody
+            | Self::OmittedHeaders(_)
+            | Self::BodySize { .. }
+            | Self::Changed
+            | Self::Rounded
+            | Self::OutOfSequence { .. }
+            | Self::MissingEnd(_) => true,
+            Self::CutOff | Self::Invalid(_) | Self::InvalidBody | Self::HeaderType(_) => false,
+        }
+    }
+}
+
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", expecting = "one JSON object on each line")]
 struct ExportLine<'a> {

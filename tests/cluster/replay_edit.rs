@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use crate::support::amqp::{Wire, header};
-use crate::support::replays::{DLQ, SOURCE, text_of};
+use crate::support::replays::{DLQ, SOURCE, finding_of, text_of};
 use crate::support::world::World;
 
 const ORIGINAL: &str = r#"{"id": 12345678901234567890123,  "currency": "ERU"}"#;
@@ -85,7 +85,8 @@ async fn edited_message_moves_only_after_its_original_is_kept() {
     let summary = json!(ended.summary());
     let plan = &json!(ended.status)["plan"];
     assert_eq!(plan["matching"], 1);
-    assert!(plan["findings"].to_string().contains("lacks the path of operation 1 (1 in all)"), "{plan}");
+    let left = finding_of(&ended, "EditNotApplicable");
+    assert!(left.contains("operation 1 (1 in all)"), "{left}");
     assert_eq!((&summary["replayed"], &summary["returned"]), (&json!(1), &json!(1)), "{summary}");
     let kept = amqp.drain("originals").await;
     assert_eq!((&kept[0].data[..], header(&kept[0], "debug").as_deref()), (ORIGINAL.as_bytes(), Some("on")));

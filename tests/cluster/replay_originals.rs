@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::inspect::run;
 use crate::support::amqp::{Wire, header};
-use crate::support::replays::{DLQ, SOURCE, moved, text_of};
+use crate::support::replays::{DLQ, SOURCE, finding_of, moved, text_of};
 use crate::support::world::World;
 
 const ORIGINALS: &str = "originals";
@@ -28,8 +28,8 @@ async fn replay_is_undone_from_its_originals() {
     let guard = json!({"waitForReturns": "0s"});
     world.replay("r", json!({"guard": guard, "stringHeaders": true})).await;
     let ended = world.until_phase("r", "Completed").await;
-    let findings = json!(ended.status)["plan"]["findings"].to_string();
-    assert!(findings.contains(r#"\"originals\" keeps the originals"#), "{findings}");
+    let kept = finding_of(&ended, "OriginalsKept");
+    assert!(kept.contains(&format!("{ORIGINALS:?}")), "{kept}");
 
     let amqp = Wire::open(&world).await;
     let replayed = amqp.drain(SOURCE).await;
@@ -110,8 +110,8 @@ async fn own_queue_keeps_originals_for_their_retention_even_under_a_dead_letter_
         )
         .await;
     world.replay("long", json!({"guard": {"waitForReturns": "0s"}})).await;
-    let findings = json!(world.until_phase("long", "Completed").await.status)["plan"]["findings"].to_string();
-    assert!(findings.contains("keeps the originals of the messages for 7d"), "{findings}");
+    let kept = finding_of(&world.until_phase("long", "Completed").await, "OriginalsKept");
+    assert!(kept.contains(" 7d"), "{kept}");
     let originals = format!("{SOURCE}.redrive.originals");
     world.until_messages(&[(&originals, 2), (DLQ, 0), (SOURCE, 3)]).await;
 

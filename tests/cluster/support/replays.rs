@@ -165,6 +165,15 @@ pub(crate) fn text_of(replay: &DlqReplay, kind: &str) -> String {
     part(replay, kind, |condition| condition.message.clone())
 }
 
+/// The message of the plan's finding with this code. Fails if there is none.
+#[track_caller]
+pub(crate) fn finding_of(replay: &DlqReplay, code: &str) -> String {
+    let findings = &json!(replay.status)["plan"]["findings"];
+    let found = findings.as_array().into_iter().flatten().find(|finding| finding["check"] == code);
+    let Some(finding) = found else { panic!("no finding {code} in {findings}") };
+    finding["message"].as_str().unwrap().to_owned()
+}
+
 fn part(replay: &DlqReplay, kind: &str, read: impl Fn(&redrive::resources::Condition) -> String) -> String {
     let conditions = replay.status.iter().flat_map(|status| &status.conditions);
     conditions.into_iter().find(|condition| condition.type_ == kind).map(read).unwrap_or_default()

@@ -4,6 +4,7 @@
 //! of the files in `ci/`, which is in `tests/golden/chart`.
 
 mod generated;
+mod golden;
 mod packaged;
 mod readme;
 mod refused;

@@ -1,14 +1,12 @@
 //! The chart's rendered output for each values file.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::fs;
 use std::process::Command;
 
 use redrive_testkit::full::{full, sample};
 use serde_json::Value;
 
-use crate::chart::check_fresh;
 use crate::command::tool;
 use crate::helm::{CHART, HELMS, Helm, name_of, objects, text, value_files};
 
@@ -22,7 +20,7 @@ const ELSEWHERE: [&str; 2] = ["PrometheusRule", "ServiceMonitor"];
 const YOUNGER: [&str; 2] = ["MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"];
 
 /// The rendered output of each values file, by its name.
-fn rendered() -> BTreeMap<String, String> {
+pub(super) fn rendered() -> BTreeMap<String, String> {
     let render = |(name, file): (String, String)| (name, Helm::Four.template(&["--values", &file]));
     value_files().into_iter().map(render).collect()
 }
@@ -40,7 +38,7 @@ fn helm_3_and_4_accept_the_chart_and_render_the_same() {
 }
 
 /// The rendered YAML documents, by object name.
-fn documents(rendered: &str) -> BTreeMap<String, &str> {
+pub(super) fn documents(rendered: &str) -> BTreeMap<String, &str> {
     let documents = rendered.split("\n---\n").map(str::trim_end).filter(|document| !document.is_empty());
     let named = documents.map(|document| {
         let object: Value = serde_yaml::from_str(document).unwrap();
@@ -49,56 +47,8 @@ fn documents(rendered: &str) -> BTreeMap<String, &str> {
     named.collect()
 }
 
-/// The golden file `defaults.yaml` has the whole output, except for copies of other files. The other golden files have
-/// only the documents that differ from it.
-#[test]
-fn each_values_file_renders_its_golden_file() {
-    let files = &rendered();
-    assert!(files.len() >= 15, "{:?}", files.keys());
-    let by_default = documents(&files["defaults"]);
-    for (name, text) in files {
-        let found = documents(text);
-        let mut golden = String::new();
-        let is_base = name == "defaults";
-        for (object, document) in &found {
-            let before = by_default.get(object).map(|before| without_source(before));
-            if is_base || before != Some(without_source(document)) {
-                write!(golden, "{}\n---\n", without_copy(document, before.filter(|_| !is_base))).unwrap();
-            }
-        }
-        for object in by_default.keys().filter(|object| !found.contains_key(*object)) {
-            writeln!(golden, "# not there: {object}").unwrap();
-        }
-        check_fresh(&format!("tests/golden/chart/{name}.yaml"), &golden);
-    }
-}
-
-/// The document without a dashboard or spec that is a copy of another file, or that equals the default.
-fn without_copy(document: &str, by_default: Option<String>) -> String {
-    if let Some((head, data)) =
-        document.split_once("\ndata:\n").filter(|(head, _)| head.contains("-dashboard-"))
-    {
-        let data: BTreeMap<String, String> = serde_yaml::from_str(data).unwrap();
-        for (name, dashboard) in &data {
-            let source = fs::read_to_string(format!("{CHART}/dashboards/{name}")).unwrap();
-            assert!(dashboard == source.trim_end(), "{name} differs from its file");
-        }
-        return format!("{head}\n# data: the files {:?}", data.keys());
-    }
-    let copied = ["CustomResourceDefinition\n", "ValidatingAdmissionPolicy\n"];
-    let is_copy = copied.iter().any(|kind| document.contains(&format!("\nkind: {kind}")));
-    let Some((head, spec)) = document.split_once("\nspec:\n").filter(|_| is_copy) else {
-        return document.to_owned();
-    };
-    match by_default {
-        None => format!("{head}\n# spec: that of the file"),
-        Some(before) if before.ends_with(spec) => format!("{head}\n# spec: the same"),
-        Some(_) => document.to_owned(),
-    }
-}
-
 /// The document without its `# Source` comment, which only the first document of a template has.
-fn without_source(document: &str) -> String {
+pub(super) fn without_source(document: &str) -> String {
     document.lines().filter(|line| !line.starts_with("# Source")).collect::<Vec<_>>().join("\n")
 }
 

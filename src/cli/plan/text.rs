@@ -11,9 +11,7 @@ use super::report::{PlanReport, PlannedPipeline};
 use crate::cli::capacity::Capacity;
 use crate::cli::table::table;
 use crate::cli::units::{bytes, count};
-
-/// The line width of wrapped text, in columns.
-const WIDTH: usize = 96;
+use crate::cli::wrap::fill;
 
 /// The report without its errors, which go to standard error.
 pub(super) fn render(report: &PlanReport) -> String {
@@ -159,23 +157,7 @@ pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
             return;
         }
     }
-    let mut line = mark.to_owned();
-    let mut empty = true;
-    for word in text.split_whitespace() {
-        if !empty && line.chars().count() + 1 + word.chars().count() > WIDTH {
-            out.push_str(&line);
-            out.push('\n');
-            line.clone_from(&indent);
-            empty = true;
-        }
-        if !empty {
-            line.push(' ');
-        }
-        line.push_str(word);
-        empty = false;
-    }
-    out.push_str(&line);
-    out.push('\n');
+    fill(out, mark, &indent, text);
 }
 
 #[cfg(test)]

@@ -16,6 +16,8 @@ use redrive_topology::finding::Severity;
 use redrive_topology::names;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
+use textwrap::WordSeparator;
+use textwrap::core::Word;
 
 use super::result_table::{answer_line, result_table};
 use super::settings::settings;
@@ -28,6 +30,7 @@ use crate::cli::cause_cells::cause_table;
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 pub(in crate::cli) use crate::cli::units::number;
+use crate::cli::wrap::{WIDTH, at_spaces, fill};
 use crate::resources::conditions::{ReplayReason, cut};
 use crate::resources::{
     Bucket, CauseCount, DlqReplay, Histogram, ReplayFrom, ReplayOperation, ReplayPlan, ReplayProgress,
@@ -37,8 +40,8 @@ use crate::resources::{
 /// The maximum number of values in one section of the histogram.
 pub(super) const SHOWN: usize = 10;
 
-/// The line width of wrapped text, in columns.
-const WIDTH: usize = 96;
+/// The start of a wrapped line after the first.
+const INDENT: &str = "    ";
 
 /// Name, source, target, requester and justification of a replay.
 pub(in crate::cli) fn head(replay: &DlqReplay, capabilities: Capabilities) -> String {
@@ -389,21 +392,22 @@ pub(super) fn finding_lines(out: &mut String, found: &[StoredFinding], operation
 
 /// Appends wrapped text whose first line starts with `mark`.
 pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
-    fill_lines(out, mark, text.split_whitespace());
+    fill(out, mark, INDENT, text);
 }
 
 /// Wraps long lines. Commands stay on one line, so that they can be pasted.
 pub(super) fn wrap(text: &str) -> String {
     static WORDS: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"^redrive .*|(?:`[^`]*`|rabbitmqctl .*|kubectl patch .*|\S)+").expect("a valid pattern")
+        Regex::new(r"^redrive .*|(?:`[^`]*`|rabbitmqctl .*|kubectl patch .*|[^ ])+ *")
+            .expect("a valid pattern")
     });
+    let words =
+        WordSeparator::Custom(|line| Box::new(WORDS.find_iter(line).map(|word| Word::from(word.as_str()))));
     let mut out = String::new();
     for line in text.lines() {
         let (indent, rest) = line.split_at(line.len() - line.trim_start().len());
-        match line.chars().count() > WIDTH {
-            true => fill_lines(&mut out, indent, WORDS.find_iter(rest).map(|word| word.as_str())),
-            false => out.extend([line, "\n"]),
-        }
+        let options = at_spaces(WIDTH).word_separator(words).initial_indent(indent).subsequent_indent(INDENT);
+        let _ = writeln!(out, "{}", textwrap::fill(rest, options));
     }
     out
 }
@@ -411,24 +415,6 @@ pub(super) fn wrap(text: &str) -> String {
 /// Wraps the text for a terminal. Scripts get whole lines.
 pub(super) fn wrap_for(stream: &impl IsTerminal, text: String) -> String {
     if stream.is_terminal() { wrap(&text) } else { text }
-}
-
-fn fill_lines<'a>(out: &mut String, mark: &str, words: impl Iterator<Item = &'a str>) {
-    let mut line = mark.to_owned();
-    let mut is_empty = true;
-    for word in words {
-        if !is_empty && line.chars().count() + 1 + word.chars().count() > WIDTH {
-            let _ = writeln!(out, "{line}");
-            "    ".clone_into(&mut line);
-            is_empty = true;
-        }
-        if !is_empty {
-            line.push(' ');
-        }
-        line.push_str(word);
-        is_empty = false;
-    }
-    let _ = writeln!(out, "{line}");
 }
 
 /// Whether the replay is running.

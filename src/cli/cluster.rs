@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use http::{HeaderName, HeaderValue};
 use kube::Config;
 use kube::config::{InferConfigError, KubeConfigOptions, Kubeconfig, KubeconfigError};
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use super::escape::lines;
 use crate::actions::cluster::Connected;

@@ -10,7 +10,7 @@ use kube::config::Kubeconfig;
 use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::message::broker::BrokerKind;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 

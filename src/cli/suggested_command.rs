@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use super::escape::clean;
 

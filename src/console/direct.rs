@@ -10,7 +10,7 @@ use redrive_replay::cause::row::CauseRow;
 use redrive_replay::edit::json_difference::compact;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::replay_flags;

@@ -12,7 +12,7 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::selection::Criteria;
 use redrive_replay::settings::RunFence;
 use redrive_replay::time::TimestampExt;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::error::FilterError;

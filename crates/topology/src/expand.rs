@@ -1,5 +1,6 @@
 //! Expands delays, back-off, name templates and jitter into tiers.
 
+use super::formatting;
 use super::names;
 use super::pipeline::{Shard, Tier};
 use super::spec::{Delays, JitterSpec, PipelineSpec};
@@ -33,7 +34,12 @@ pub(crate) fn tiers(spec: &PipelineSpec, delays: &[i64], jitter: Option<JitterSp
         .map(|(number, delay)| Tier {
             number,
             delay: *delay,
-            name: names::expand(&spec.retry_template, &spec.source.queue, number, &names::duration(*delay)),
+            name: names::expand(
+                &spec.retry_template,
+                &spec.source.queue,
+                number,
+                &formatting::duration(*delay),
+            ),
             shards: spread(*delay, jitter),
         })
         .collect()

@@ -19,6 +19,7 @@ mod expand;
 pub mod external;
 pub mod finding;
 pub mod finding_code;
+pub mod formatting;
 pub mod generations;
 pub mod import;
 pub mod mismatch;

@@ -134,32 +134,6 @@ pub fn declared_problem(what: &str, name: &str) -> Option<String> {
     })
 }
 
-/// Milliseconds in the largest exact unit, such as `90s` or `2m`.
-#[must_use]
-pub fn duration(milliseconds: i64) -> String {
-    const UNITS: [(i64, &str); 4] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1_000, "s")];
-    UNITS
-        .into_iter()
-        .find(|(size, _)| milliseconds != 0 && milliseconds % size == 0)
-        .map_or_else(|| format!("{milliseconds}ms"), |(size, unit)| format!("{}{unit}", milliseconds / size))
-}
-
-/// Formats milliseconds with every non-zero unit, such as `12m35s`.
-#[must_use]
-pub fn span(milliseconds: i64) -> String {
-    const UNITS: [(i64, &str); 5] =
-        [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1_000, "s"), (1, "ms")];
-    let mut rest = milliseconds;
-    let mut text = String::new();
-    for (size, unit) in UNITS {
-        if rest >= size {
-            text.push_str(&format!("{}{unit}", rest / size));
-            rest %= size;
-        }
-    }
-    if text.is_empty() { "0s".to_owned() } else { text }
-}
-
 /// The exclusive queue that a replay, a plan or an inspection holds while it reads a queue of the same vhost.
 #[must_use]
 pub fn replay_lock(queue: &str) -> String {
@@ -229,34 +203,13 @@ pub(crate) fn without_generation(name: &str) -> (&str, u32) {
     }
 }
 
-/// A string as one word of a shell command that a user may copy.
-#[must_use]
-pub fn shell_word(text: &str) -> String {
-    let is_plain = !text.is_empty()
-        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-./:@".contains(&byte));
-    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
-}
-
 /// Follows the work queue's name in the parking lot of an External DLQ. Several pipelines can share that DLQ, and its
 /// application may have a parking lot of its own.
 pub(crate) const EXTERNAL_PARKING_SUFFIX: &str = ".redrive.parking";
 
-/// `1 queue`, `2 queues`, for a noun with a regular plural.
-pub fn counted(count: impl ToString, noun: &str) -> String {
-    let count = count.to_string();
-    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn span_has_every_unit_that_is_not_zero() {
-        assert_eq!(span(755_000), "12m35s");
-        assert_eq!(span(0), "0s");
-        assert_eq!(span(86_400_500), "1d500ms");
-    }
 
     #[test]
     fn generation_suffix_round_trips() {
@@ -296,21 +249,6 @@ mod tests {
         assert_eq!(exact_pattern("orders.retry.1"), "^orders\\.retry\\.1\\z");
         assert_eq!(exact_pattern("a+b(c)[d]$^?*{2}\\|"), "^a\\+b\\(c\\)\\[d\\]\\$\\^\\?\\*\\{2\\}\\\\\\|\\z");
         assert_eq!(exact_pattern("zakaz-é"), "^zakaz-é\\z");
-    }
-
-    #[test]
-    fn durations_use_the_largest_exact_unit() {
-        let cases = [
-            (300, "300ms"),
-            (5_000, "5s"),
-            (90_000, "90s"),
-            (120_000, "2m"),
-            (1_209_600_000, "14d"),
-            (0, "0ms"),
-        ];
-        for (milliseconds, text) in cases {
-            assert_eq!(duration(milliseconds), text);
-        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::words::BrokerWords;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use super::DirectReplayError;
 use super::assignment::TargetAssignment;

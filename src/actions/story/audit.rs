@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use kube::ResourceExt;
 use redrive_replay::inspection::story::{StoryActor, StoryEventKind};
-use redrive_topology::names::counted;
+use redrive_topology::formatting::counted;
 use tokio::task::{JoinError, spawn_blocking};
 use tokio::time::timeout;
 

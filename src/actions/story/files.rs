@@ -8,7 +8,7 @@ use std::time::Instant;
 use redrive_replay::inspection::export::ExportReader;
 use redrive_replay::inspection::story::CopyPlace;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_topology::names::counted;
+use redrive_topology::formatting::counted;
 use tokio::task::spawn_blocking;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};

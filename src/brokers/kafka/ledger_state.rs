@@ -1,7 +1,7 @@
 //! The state of a ledger for commands and the console. Pure.
 
 use redrive_replay::kafka::topic::{MIN_IN_SYNC_CONFIG, TopicDurability};
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use super::config::KafkaEndpoint;
 use super::ledger::{LEDGER_CONFIGS, LedgerAccess, LedgerStatus};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use redrive_topology::formatting::counted;
 use redrive_topology::import::{AdoptionEffect, ImportResult, ImportedPipeline, UnfitQueue};
-use redrive_topology::names::counted;
 
 use super::manifest::ImportedManifest;
 use crate::cli::replay::text::{clean, number};

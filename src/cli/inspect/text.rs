@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 use redrive_replay::framework::{CustomFrameworkRow, FrameworkColumn};
 use redrive_replay::message::broker::BrokerKind;
-use redrive_topology::names::counted;
+use redrive_topology::formatting::counted;
 
 use super::commands::InspectCommands;
 use super::retries;

@@ -103,7 +103,7 @@ fn role(planned: &PlannedPipeline, wanted: &DesiredQueue) -> (String, String) {
         }
         QueuePurpose::Retry { number } => {
             let tier = planned.pipeline.tiers.iter().find(|tier| tier.number == *number);
-            let delay = tier.map(|tier| redrive_topology::names::span(tier.delay)).unwrap_or_default();
+            let delay = tier.map(|tier| redrive_topology::formatting::span(tier.delay)).unwrap_or_default();
             return (
                 format!("retry{number}"),
                 format!("Holds a failed message for {delay}, then returns it."),

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use redrive_topology::finding::Finding;
+use redrive_topology::formatting::span;
 use redrive_topology::model::Queue;
-use redrive_topology::names::span;
 
 use super::cost::Cost;
 use super::report::{PlanReport, PlannedPipeline};

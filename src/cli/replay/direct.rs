@@ -16,7 +16,7 @@ use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::BrokerWords;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 use tokio_util::sync::CancellationToken;
 
 use self::part_printer::PartPrinter;

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::Args as _;
 use clap::parser::ValueSource;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use crate::cli::replay::ReplayArguments;
 

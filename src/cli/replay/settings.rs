@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use redrive_replay::settings::{RunGuard, RunPace};
 use redrive_replay::words::{BrokerWords, capitalized};
-use redrive_topology::names;
+use redrive_topology::formatting;
 
 use crate::brokers::interface::Capabilities;
 use crate::resources::{
@@ -212,5 +212,5 @@ fn messages(spec: &DlqReplaySpec, capabilities: Capabilities) -> Vec<String> {
 }
 
 fn span(time: Duration) -> String {
-    names::span(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
+    formatting::span(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
 }

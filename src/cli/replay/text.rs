@@ -13,7 +13,7 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding::Severity;
-use redrive_topology::names;
+use redrive_topology::formatting;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
 use textwrap::WordSeparator;
@@ -231,7 +231,7 @@ pub(super) fn duration_row(
     // With leased reads, the replay guard also reads the queue, and waits for a backlog of the target.
     let may_take_longer = replay.spec.is_adaptive() || capabilities.has_leased_reads;
     let (name, bound) = if may_take_longer { ("Takes", "at least ") } else { ("Takes about", "") };
-    row(out, name, &format!("{bound}{}", names::span(expected.as_millis())));
+    row(out, name, &format!("{bound}{}", formatting::span(expected.as_millis())));
 }
 
 fn plan_at(
@@ -286,7 +286,7 @@ fn plan_at(
 fn age(made: Timestamp, now: Timestamp) -> String {
     match now.duration_since(made).as_mins() {
         ..=0 => "under 1m".to_owned(),
-        minutes => format!("{}, made at {made}", names::span(minutes * 60_000)),
+        minutes => format!("{}, made at {made}", formatting::span(minutes * 60_000)),
     }
 }
 
@@ -461,7 +461,7 @@ pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress, wo
         let _ = write!(text, ", {}/s", clean(rate));
     }
     if let Some(eta) = progress.eta {
-        let _ = write!(text, ", {} left", names::span(eta.as_millis()));
+        let _ = write!(text, ", {} left", formatting::span(eta.as_millis()));
     }
     text
 }
@@ -493,7 +493,7 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: 
     }
     if let Some(started) = &ended.started {
         let took = ended.finished.0.duration_since(started.0).as_millis();
-        row(&mut out, "Took", &names::span(i64::try_from(took).unwrap_or(i64::MAX)));
+        row(&mut out, "Took", &formatting::span(i64::try_from(took).unwrap_or(i64::MAX)));
     }
     out
 }

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use maud::{Markup, html};
 use redrive_topology::finding::Finding;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use super::BROKER_WAIT;
 use super::layout::{PageLayout, PageRefresh};

@@ -10,7 +10,7 @@ use redrive_replay::cause::row::{CauseRow, describe_percent};
 use redrive_replay::inspection::depth_trend::DepthTrend;
 use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 use redrive_topology::routes::notes::list_names;
 
 use super::activity::{RETRYING, after_release, first_seen, last_seen, new_mark};

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use maud::{Markup, html};
 pub(super) use redrive_replay::count::with_separators as number;
-use redrive_topology::names;
+use redrive_topology::formatting;
 
 use crate::actions::plan_listing::ListedMessage;
 use crate::resources::conditions::{PipelineCondition, ReplayReason};
@@ -24,7 +24,7 @@ pub(super) fn seconds(time: &Time) -> u64 {
 }
 
 pub(super) fn counted(count: impl ToString, noun: &str) -> String {
-    names::counted(number(count), noun)
+    formatting::counted(number(count), noun)
 }
 
 /// Formats seconds since 1970 as date and time in UTC.

@@ -7,7 +7,7 @@ use redrive_replay::message::truncate;
 use redrive_replay::words::{BrokerWords, capitalized};
 use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names::span;
+use redrive_topology::formatting::span;
 use serde_json::{Value, json};
 
 use super::parts::{ago, command, counted, date, facts, figure, number, seconds, split_words};

@@ -10,7 +10,7 @@ use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::inspection::search::SearchGaps;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::words::capitalized;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::activity::SelectedActivity;

@@ -4,7 +4,7 @@
 use kube::ResourceExt;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names::counted;
+use redrive_topology::formatting::counted;
 use serde_json::json;
 
 use super::conditions::ReplayConditionUpdate;

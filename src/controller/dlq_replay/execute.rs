@@ -6,7 +6,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names::counted;
+use redrive_topology::formatting::counted;
 
 use super::approval::Allowance;
 use super::conditions::ReplayConditionUpdate;

@@ -10,7 +10,7 @@ use redrive_replay::settings::{KeptReason, ReplayTarget};
 use redrive_replay::words::BrokerWords;
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names;
+use redrive_topology::formatting;
 
 use crate::resources::{ReplayPlan, StoredOriginals, sufficient_deadline};
 
@@ -100,7 +100,7 @@ pub(in crate::replay_worker) fn check_originals(
 
 fn describe_kept_originals(originals: &StoredOriginals, words: BrokerWords) -> String {
     let StoredOriginals { queue, retention } = originals;
-    let retention = retention.map(|time| format!(" for {}", names::duration(time.as_millis())));
+    let retention = retention.map(|time| format!(" for {}", formatting::duration(time.as_millis())));
     format!("{queue:?} keeps the originals of the {}{}", words.messages, retention.unwrap_or_default())
 }
 

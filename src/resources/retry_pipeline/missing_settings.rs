@@ -5,7 +5,7 @@ use std::fmt;
 use kube::ResourceExt;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::TextSearch;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 use redrive_topology::read_safety::UNREADABLE_WARNING;
 use serde_json::{Value, json};
 

@@ -15,7 +15,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use redrive_topology::names;
+use redrive_topology::formatting;
 
 use super::MIN_RETENTION;
 use super::departures::SeenDepartures;
@@ -406,5 +406,5 @@ fn at_least_one(room: u64, why: impl FnOnce() -> String) -> Result<u64, PaceHold
 }
 
 pub fn describe_time(time: Duration) -> String {
-    names::duration(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
+    formatting::duration(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names;
+use redrive_topology::formatting;
 
 use crate::sqs::format::queue_settings::QueueSettings;
 use crate::sqs::routes::DeadLetterSources;
@@ -121,7 +121,7 @@ fn check_retention(work: &QueueSettings, dead_letters: &QueueSettings) -> Option
         "give the dead-letter queue a MessageRetentionPeriod of 14 days, and lower the work queue's while it has no \
          old messages"
     };
-    let span = |span: Duration| names::duration(i64::try_from(span.as_millis()).unwrap_or(i64::MAX));
+    let span = |span: Duration| formatting::duration(i64::try_from(span.as_millis()).unwrap_or(i64::MAX));
     let message = format!(
         "{:?} keeps messages for {}, and its work queue {:?} for {}. Both count from the first send, so a dead letter \
          can expire as it arrives: {remedy}",

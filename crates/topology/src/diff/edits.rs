@@ -6,6 +6,7 @@
 //! routed as before.
 
 use super::super::desired::{Desired, QueuePurpose};
+use super::super::formatting;
 use super::super::mismatch::SettingMismatch;
 use super::super::model::{Arg, Destination, ObjectKey};
 use super::super::names;
@@ -393,7 +394,7 @@ fn value(key: &str, text: &str) -> Option<String> {
         ("x-overflow", _) => Some("a limit".to_owned()),
         (_, "none") => Some("none".to_owned()),
         ("x-message-ttl" | "x-consumer-timeout" | "x-delayed-retry-min" | "x-delayed-retry-max", number) => {
-            Some(names::duration(number.parse().ok()?))
+            Some(formatting::duration(number.parse().ok()?))
         }
         ("x-single-active-consumer", "true") => Some("true".to_owned()),
         ("x-delayed-retry-type", word) => Some(word.to_owned()),

@@ -2,12 +2,13 @@
 
 use super::super::auxiliary;
 use super::super::desired::{Desired, DesiredExchange, DesiredQueue, QueuePurpose};
+use super::super::formatting::shell_word;
 use super::super::mismatch::{
     SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, redeclared,
     shared_mismatches,
 };
 use super::super::model::{Arg, Args, Destination, ObjectKey, PRIORITIES, Queue, QueueType};
-use super::super::names::{OWNER_EXCHANGE, replaced_queue, shell_word};
+use super::super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
 use super::super::plan::{BlockedBy, Stage, Step};

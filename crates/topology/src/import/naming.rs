@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 
+use super::super::formatting;
 use super::super::names;
 pub(super) use super::super::names::of_queue;
 use super::super::validate::MAX_NUMBER_FROM;
@@ -43,7 +44,7 @@ fn alone(queue: &str, tiers: &[RetryQueueName], first: Option<u32>) -> Option<Re
 
 fn by_delay(queue: &str, tiers: &[RetryQueueName], first: Option<u32>) -> Option<RetryQueueNaming> {
     let one = tiers.first()?;
-    let text = names::duration(one.delay);
+    let text = formatting::duration(one.delay);
     let mut order: Vec<usize> = (0..tiers.len()).collect();
     if first.is_none() {
         order.sort_by_key(|index| tiers[*index].delay);
@@ -58,7 +59,7 @@ fn by_delay(queue: &str, tiers: &[RetryQueueName], first: Option<u32>) -> Option
 pub(super) fn commonest_by_delay(queue: &str, tiers: &[RetryQueueName]) -> Option<String> {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     for tier in tiers {
-        let text = names::duration(tier.delay);
+        let text = formatting::duration(tier.delay);
         for at in occurrences(&tier.name, &text) {
             let found = template(queue, &tier.name[..at], "{delay}", &tier.name[at + text.len()..]);
             *counts.entry(found).or_default() += 1;
@@ -69,7 +70,7 @@ pub(super) fn commonest_by_delay(queue: &str, tiers: &[RetryQueueName]) -> Optio
 
 /// Whether a template with `{delay}` gives this name.
 pub(super) fn gives(template: &str, queue: &str, tier: &RetryQueueName) -> bool {
-    names::expand(template, queue, 0, &names::duration(tier.delay)) == tier.name
+    names::expand(template, queue, 0, &formatting::duration(tier.delay)) == tier.name
 }
 
 fn by_number(queue: &str, tiers: &[RetryQueueName], first: Option<u32>) -> Option<RetryQueueNaming> {
@@ -102,7 +103,7 @@ fn fits(
 ) -> Option<RetryQueueNaming> {
     let gives = (from..).zip(order).all(|(number, index)| {
         let tier = &tiers[*index];
-        names::expand(template, queue, number, &names::duration(tier.delay)) == tier.name
+        names::expand(template, queue, number, &formatting::duration(tier.delay)) == tier.name
     });
     gives.then(|| RetryQueueNaming {
         template: template.to_owned(),

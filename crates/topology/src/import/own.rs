@@ -25,7 +25,7 @@ use super::super::validate::binding_arguments_problem;
 use super::naming::{self, RetryQueueNaming};
 use super::numbers::{self, SettingsPlace};
 use super::{ImportInput, PipelineGuess};
-use crate::names::counted;
+use crate::formatting::counted;
 
 /// The maximum number of bindings in a spec.
 const MAX_BINDINGS: usize = 64;

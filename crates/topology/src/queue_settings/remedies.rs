@@ -5,8 +5,9 @@
 
 use super::{DELIVERY_LIMIT, QueueSettings};
 use crate::effective::{ambiguity, exact_name};
+use crate::formatting::shell_word;
 use crate::model::{ApplyTo, Arg, Policy, QueueType};
-use crate::names::{exact_pattern, shell_word};
+use crate::names::exact_pattern;
 use crate::ownership::is_pipeline_policy;
 use crate::remedy_command::RemedyCommand;
 

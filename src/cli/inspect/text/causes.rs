@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use redrive_replay::cause::activity::describe_age;
 use redrive_replay::cause::header_spread::{HeaderSpread, HeaderValueCount};
 use redrive_replay::cause::row::{SeenPeriod, describe_percent, percent};
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use super::{count, fit};
 use crate::actions::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};

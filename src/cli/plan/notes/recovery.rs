@@ -3,7 +3,7 @@
 use redrive_replay::settings::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
 use redrive_topology::diff::has_paused_retries;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names::span;
+use redrive_topology::formatting::span;
 use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 

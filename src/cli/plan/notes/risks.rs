@@ -3,8 +3,9 @@
 use redrive_topology::diff::{at_most_once_queues, default_type_advice};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
+use redrive_topology::formatting;
+use redrive_topology::formatting::span;
 use redrive_topology::model::QueueType;
-use redrive_topology::names::{self, span};
 use redrive_topology::observed::Observed;
 use redrive_topology::plan::Step;
 use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
@@ -119,7 +120,7 @@ impl Notes<'_> {
                     "Messages in {dlq} are deleted after {}, replayed or not. A change of this time does not apply to \
                      messages that are already in the queue, and newer ones expire only after these are replayed or \
                      discarded.",
-                    names::duration(retention)
+                    formatting::duration(retention)
                 ),
             );
         }
@@ -187,7 +188,7 @@ impl Notes<'_> {
                 format!(
                     "Messages that wait in {name} for {} go to {}, unprocessed. A change of this time does not apply \
                      to messages that are already in the queue, and newer ones expire only after these are consumed.",
-                    names::duration(ttl),
+                    formatting::duration(ttl),
                     pipeline.dlq
                 ),
             );

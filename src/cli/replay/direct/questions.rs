@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use redrive_replay::message::broker::BrokerKind;
-use redrive_topology::names::shell_word;
+use redrive_topology::formatting::shell_word;
 
 use crate::actions::direct_replay::ledger::ONLY_THIS_MACHINE;
 use crate::brokers::interface::LedgerState;

@@ -2,7 +2,7 @@
 
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names::duration;
+use redrive_topology::formatting::duration;
 use redrive_topology::read_safety::ReadRefusal;
 
 use super::super::facts::{PreflightFacts, QueueFacts, QueueKind};

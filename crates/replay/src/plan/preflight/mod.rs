@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::names;
+use redrive_topology::formatting;
 use redrive_topology::read_safety::ReadRefusal;
 
 use super::counts::SelectionCounts;
@@ -108,5 +108,5 @@ pub fn with_message_findings(
 
 /// Formats a duration for users.
 fn span(span: Duration) -> String {
-    names::duration(i64::try_from(span.as_millis()).unwrap_or(i64::MAX))
+    formatting::duration(i64::try_from(span.as_millis()).unwrap_or(i64::MAX))
 }

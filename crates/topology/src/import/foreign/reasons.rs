@@ -1,8 +1,8 @@
 //! Why no RetryPipeline can describe a queue, and what to do about it.
 
 use super::super::super::effective::{Subject, ambiguity, top_priority};
+use super::super::super::formatting;
 use super::super::super::model::Policy;
-use super::super::super::names;
 use super::super::super::observed::ObservedQueue;
 use super::super::super::routes::libraries::DelayQueues;
 use super::super::own::retries::{RetryQueueError, shown};
@@ -91,7 +91,7 @@ impl UnfitReason {
                 "dead-letters to itself, so that failed messages return immediately, in an endless loop".to_owned()
             }
             Self::Loop { through, after } => {
-                let after = after.map(|time| format!(" after {}", names::duration(time))).unwrap_or_default();
+                let after = after.map(|time| format!(" after {}", formatting::duration(time))).unwrap_or_default();
                 format!(
                     "dead-letters to {through}, which leads back to it{after}: failed messages loop until the \
                      application acknowledges them, and there is no DLQ"
@@ -111,7 +111,7 @@ impl UnfitReason {
             ),
             Self::SharedWait(time) => format!(
                 "holds messages for {} and returns each to the queue that its routing key names",
-                names::duration(*time)
+                formatting::duration(*time)
             ),
             Self::Names(error) => error.to_string(),
             Self::Stray(work) => format!(

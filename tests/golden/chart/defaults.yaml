@@ -1,4 +1,3 @@
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -39,7 +38,6 @@ rules:
     - list
     - watch
 ---
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -88,7 +86,6 @@ rules:
     - list
     - watch
 ---
-# Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -117,7 +114,6 @@ rules:
     verbs:
     - get
 ---
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -165,7 +161,6 @@ rules:
     - list
     - watch
 ---
-# Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -255,7 +250,6 @@ rules:
     verbs:
     - get
 ---
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -282,7 +276,6 @@ rules:
     - patch
     - delete
 ---
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -309,7 +302,6 @@ rules:
     - delete
     - guard
 ---
-# Source: redrive/templates/worker-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -337,7 +329,6 @@ rules:
     verbs:
     - patch
 ---
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -380,7 +371,6 @@ rules:
     - list
     - watch
 ---
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -400,7 +390,6 @@ rules:
     verbs:
     - restore
 ---
-# Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -432,7 +421,6 @@ rules:
     - list
     - watch
 ---
-# Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -453,7 +441,6 @@ subjects:
     name: redrive
     namespace: redrive
 ---
-# Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -474,7 +461,6 @@ subjects:
     name: redrive
     namespace: redrive
 ---
-# Source: redrive/templates/worker-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -495,7 +481,6 @@ subjects:
     name: redrive-replay-worker
     namespace: redrive
 ---
-# Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -511,7 +496,6 @@ metadata:
     helm.sh/resource-policy: keep
 # spec: that of the file
 ---
-# Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -527,7 +511,6 @@ metadata:
     helm.sh/resource-policy: keep
 # spec: that of the file
 ---
-# Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -543,7 +526,6 @@ metadata:
     helm.sh/resource-policy: keep
 # spec: that of the file
 ---
-# Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -559,7 +541,6 @@ metadata:
     helm.sh/resource-policy: keep
 # spec: that of the file
 ---
-# Source: redrive/templates/deployment.yaml
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -690,7 +671,6 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
 ---
 ---
-# Source: redrive/templates/poddisruptionbudget.yaml
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -713,7 +693,6 @@ spec:
       app.kubernetes.io/instance: redrive
       app.kubernetes.io/component: controller
 ---
-# Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -788,7 +767,6 @@ rules:
     - create
     - update
 ---
-# Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -810,7 +788,6 @@ subjects:
     name: redrive
     namespace: redrive
 ---
-# Source: redrive/templates/service.yaml
 apiVersion: v1
 kind: Service
 metadata:
@@ -836,7 +813,6 @@ spec:
       targetPort: metrics
       protocol: TCP
 ---
-# Source: redrive/templates/serviceaccounts.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -852,7 +828,6 @@ metadata:
 # The Deployment mounts the token explicitly. Other pods with this account don't get it by default.
 automountServiceAccountToken: false
 ---
-# Source: redrive/templates/serviceaccounts.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -866,7 +841,6 @@ metadata:
     app.kubernetes.io/version: 0.1.0
     helm.sh/chart: redrive-0.1.0
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -880,7 +854,6 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 # spec: that of the file
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -894,7 +867,6 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 # spec: that of the file
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -908,7 +880,6 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 # spec: that of the file
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -922,7 +893,6 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 # spec: that of the file
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -936,7 +906,6 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 # spec: that of the file
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -950,7 +919,6 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 # spec: that of the file
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -967,7 +935,6 @@ spec:
   validationActions:
   - Deny
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -984,7 +951,6 @@ spec:
   validationActions:
   - Deny
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1001,7 +967,6 @@ spec:
   validationActions:
   - Deny
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1018,7 +983,6 @@ spec:
   validationActions:
   - Deny
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1035,7 +999,6 @@ spec:
   validationActions:
   - Deny
 ---
-# Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:

@@ -1,4 +1,4 @@
-# Generated from the types in src/resources: UPDATE_CRDS=1 cargo test --test fast crds::
+# Generated from the types in crates/resources/src: UPDATE_CRDS=1 cargo test --test fast crds::
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -13,56 +13,18 @@ macro_rules! eprintln {
     ($($text:tt)+) => { eprint!("{}\n", format_args!($($text)+)) };
 }
 
-mod accept_loss;
-mod approve;
-mod audit;
-mod broker_access;
-mod capacity;
-mod cause_cells;
-mod check;
-mod client;
 mod cluster;
-mod completion;
+mod commands;
 mod confirm;
-mod console;
-mod controller;
-mod crds;
-mod delivery_limit;
-mod escape;
-mod export;
-mod framework_file;
+mod flags;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod fuzz;
-mod help;
-mod import;
-mod input_files;
-mod inspect;
 mod log;
 mod manifest;
-mod names;
 mod outcome;
-mod output;
-mod place;
-mod plan;
-mod probe;
-mod queue_access;
-mod reconcile;
-mod replay;
-mod replay_worker;
-mod restore;
-mod rules;
-mod schema;
+mod render;
 mod signals;
 mod stack;
-mod status;
-mod steer;
-mod suggested_command;
-mod suggestions;
-mod table;
-mod units;
-mod version;
-mod wrap;
-mod yaml;
 
 use std::ffi::{OsStr, OsString};
 use std::fmt::Display;
@@ -72,13 +34,19 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use redrive_brokers::interface::BrokerError;
 
-use self::outcome::CommandOutcome;
 #[cfg(test)]
-pub(crate) use self::replay::text::plan_with_causes;
-use crate::actions::control::ReplayAction;
+pub(crate) use self::commands::replay::text::plan_with_causes;
+use self::commands::{
+    approve, audit, check, client, console, controller, crds, diff, export, import, inspect, probe,
+    reconcile, replay, replay_worker, restore, status, steer, version,
+};
+use self::flags::{broker_access, completion, delivery_limit, help, queue_access, suggestions};
+use self::outcome::CommandOutcome;
+use self::render::{escape, output};
 use crate::actions::error::ActionError;
-use crate::brokers::interface::BrokerError;
+use crate::actions::replay::control::ReplayAction;
 
 /// The binary name under which kubectl runs this as `kubectl redrive`.
 const PLUGIN: &str = "kubectl-redrive";
@@ -121,8 +89,7 @@ enum Command {
     /// Generate RetryPipeline manifests from the queues of RabbitMQ.
     Import(Box<import::ImportArguments>),
     /// Show what a RetryPipeline would change on its broker.
-    #[command(name = "diff")]
-    Plan(Box<plan::PlanArguments>),
+    Diff(Box<diff::DiffArguments>),
     /// Print the code that a RabbitMQ client needs for a pipeline.
     Client(client::ClientArguments),
     /// Check the installation, a pipeline, SQS queues or NATS consumers.
@@ -130,9 +97,9 @@ enum Command {
     /// Compare a pipeline with its broker immediately.
     Reconcile(reconcile::ReconcileArguments),
     /// Declare pipelines without an operator, for development.
-    Apply(Box<plan::apply::ApplyArguments>),
+    Apply(Box<diff::apply::ApplyArguments>),
     /// Delete what the apply command has declared.
-    Delete(Box<plan::delete::DeleteArguments>),
+    Delete(Box<diff::delete::DeleteArguments>),
     /// Print the custom resource definitions (CRDs).
     Crds(crds::CrdsArguments),
     /// Run the operator.
@@ -183,13 +150,13 @@ enum CommandError {
     #[error(transparent)]
     Selection(#[from] replay::selection::SelectionFlagError),
     #[error(transparent)]
-    Plan(#[from] plan::PlanFlagError),
+    Diff(#[from] diff::DiffFlagError),
     #[error(transparent)]
-    Apply(#[from] plan::apply::ApplyError),
+    Apply(#[from] diff::apply::ApplyError),
     #[error(transparent)]
-    Delete(#[from] plan::delete::DeleteError),
+    Delete(#[from] diff::delete::DeleteError),
     #[error(transparent)]
-    LocalStreams(#[from] plan::local_nats::LocalStreamError),
+    LocalStreams(#[from] diff::local_nats::LocalStreamError),
     #[error(transparent)]
     Import(#[from] import::ImportError),
     #[error(transparent)]
@@ -252,9 +219,9 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         }
     };
     match arguments.command {
-        Command::Plan(arguments) => plan::run(*arguments),
-        Command::Apply(arguments) => plan::apply::run(*arguments),
-        Command::Delete(arguments) => plan::delete::run(*arguments),
+        Command::Diff(arguments) => diff::run(*arguments),
+        Command::Apply(arguments) => diff::apply::run(*arguments),
+        Command::Delete(arguments) => diff::delete::run(*arguments),
         Command::Import(arguments) => import::run(*arguments),
         Command::Client(arguments) => client::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),

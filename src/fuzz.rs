@@ -2,13 +2,13 @@
 
 use std::sync::LazyLock;
 
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_brokers::rabbitmq;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, Properties};
 use redrive_replay::selection::expression::Expression;
+use redrive_resources::duration::{Duration, PATTERN};
 use regex::Regex;
 
-use crate::brokers::rabbitmq;
 use crate::cli;
-use crate::resources::duration::{Duration, PATTERN};
 
 /// The target with the name of a directory in `tests/fuzz/seeds`.
 #[must_use]
@@ -19,7 +19,7 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "bodies" => rabbitmq::fuzz::bodies,
         "body-texts" => redrive_replay::fuzz::body_texts,
         #[cfg(feature = "kafka")]
-        "client-config" => crate::brokers::kafka::config::fuzz::client_config,
+        "client-config" => redrive_brokers::kafka::config::fuzz::client_config,
         "duration" => duration,
         "envelopes" => redrive_replay::fuzz::envelopes,
         "event" => rabbitmq::fuzz::event,
@@ -28,9 +28,9 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "frameworks" => cli::fuzz::frameworks,
         "headers" => rabbitmq::fuzz::headers,
         #[cfg(feature = "kafka")]
-        "key-stores" => crate::brokers::kafka::config::fuzz::key_stores,
+        "key-stores" => redrive_brokers::kafka::config::fuzz::key_stores,
         #[cfg(feature = "kafka")]
-        "ledger" => crate::brokers::kafka::ledger::fuzz::ledger,
+        "ledger" => redrive_brokers::kafka::ledger::fuzz::ledger,
         "management" => rabbitmq::fuzz::management,
         "manifests" => cli::fuzz::manifests,
         "nats-headers" => redrive_replay::fuzz::nats_headers,
@@ -39,7 +39,7 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
         "payloads" => redrive_replay::fuzz::payloads,
         "record-headers" => redrive_replay::fuzz::record_headers,
         "secrets" => redrive_replay::fuzz::secrets,
-        "stories" => crate::actions::story::fuzz::stories,
+        "stories" => crate::actions::read::story::fuzz::stories,
         "subjects" => redrive_replay::fuzz::subjects,
         "traces" => redrive_replay::fuzz::traces,
         _ => return None,

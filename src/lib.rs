@@ -10,7 +10,6 @@
 extern crate self as redrive;
 
 mod actions;
-pub mod brokers;
 pub mod cli;
 mod console;
 pub mod controller;
@@ -21,5 +20,3 @@ pub mod fuzz;
 mod internal_tests;
 mod kubernetes;
 pub mod ops;
-mod replay_worker;
-pub mod resources;

@@ -10,11 +10,11 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, Management};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, Management};
+use redrive_topology::change_list::{ChangeList, Step};
 use redrive_topology::model::{Binding, Destination};
-use redrive_topology::plan::{Plan, Step};
 use reqwest::{Client, Method, Url};
 use serde_json::{Value, json};
 
@@ -179,9 +179,9 @@ impl Broker {
     }
 
     /// Writes plans into their vhosts. Returns the duration and the number of requests.
-    pub(crate) async fn script(&self, plans: &[(String, Plan)]) -> Result<(Duration, usize)> {
+    pub(crate) async fn script(&self, change_lists: &[(String, ChangeList)]) -> Result<(Duration, usize)> {
         let mut requests: Vec<Request> =
-            plans.iter().flat_map(|(vhost, plan)| written(vhost, plan)).collect();
+            change_lists.iter().flat_map(|(vhost, change_list)| written(vhost, change_list)).collect();
         requests.sort_by_key(|request| request.phase);
         // Every plan declares the owner exchange; the script declares it once per vhost.
         let mut owners = BTreeSet::new();
@@ -190,8 +190,8 @@ impl Broker {
     }
 
     /// Deletes the objects of plans, queues first and policies last, and returns the duration.
-    pub(crate) async fn deletion_script(&self, plans: &[(String, Plan)]) -> Result<Duration> {
-        let written = plans.iter().flat_map(|(vhost, plan)| written(vhost, plan));
+    pub(crate) async fn deletion_script(&self, change_lists: &[(String, ChangeList)]) -> Result<Duration> {
+        let written = change_lists.iter().flat_map(|(vhost, change_list)| written(vhost, change_list));
         let own = written.filter(|request| request.method == Method::PUT && request.phase > 0);
         let mut requests: Vec<Request> = own
             .map(|request| {
@@ -240,13 +240,13 @@ pub(crate) fn encoded(segment: &str) -> String {
 }
 
 /// The requests of a plan, each with the phase in which it can run.
-fn written(vhost: &str, plan: &Plan) -> Vec<Request> {
+fn written(vhost: &str, change_list: &ChangeList) -> Vec<Request> {
     let mut requests = Vec::new();
     let put = |phase, kind: &str, name: &str, body| {
         let path = format!("{kind}/{}/{}", encoded(vhost), encoded(name));
         Request { phase, method: Method::PUT, path, body }
     };
-    for planned in &plan.steps {
+    for planned in &change_list.steps {
         match &planned.step {
             Step::SetPolicy(policy) => requests.push(put(
                 1,

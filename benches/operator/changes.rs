@@ -13,7 +13,7 @@ use kube::runtime::{WatchStreamExt, watcher};
 use lapin::options::QueueBindOptions;
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection, ConnectionProperties};
-use redrive::resources::DetectionMode;
+use redrive_resources::DetectionMode;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;

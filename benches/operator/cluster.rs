@@ -11,7 +11,7 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::runtime::{WatchStreamExt, watcher};
 use kube::{Api, Client, Config, ResourceExt};
-use redrive::resources::{RetryPipeline, crds};
+use redrive_resources::{RetryPipeline, crds};
 use serde_json::{Value, json};
 
 use crate::Result;

@@ -6,7 +6,7 @@ use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{ApiResource, DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt};
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use serde_json::json;
 
 use crate::Result;

@@ -37,7 +37,8 @@ impl Bench {
 
     /// The script's time to delete the objects of `DELETED` pipelines.
     async fn deletion_script(&self, shape: Shape, vhosts: &[String]) -> Result<Duration> {
-        let plans = shapes::plans(&shapes::pipelines(shape, DELETED, vhosts, "Retain")?, &self.overview)?;
+        let plans =
+            shapes::change_lists(&shapes::pipelines(shape, DELETED, vhosts, "Retain")?, &self.overview)?;
         for vhost in vhosts {
             self.broker.fresh_vhost(vhost).await?;
         }

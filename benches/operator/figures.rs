@@ -86,7 +86,8 @@ impl Bench {
 
     /// The script's time for pipelines of this shape, in vhosts that it leaves empty.
     async fn script(&self, shape: Shape, count: usize, vhosts: &[String]) -> Result<(Duration, usize)> {
-        let plans = shapes::plans(&shapes::pipelines(shape, count, vhosts, "Retain")?, &self.overview)?;
+        let plans =
+            shapes::change_lists(&shapes::pipelines(shape, count, vhosts, "Retain")?, &self.overview)?;
         for vhost in vhosts {
             self.broker.fresh_vhost(vhost).await?;
         }

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
+use redrive_topology::change_list::ChangeList;
 use redrive_topology::diff::{ComparisonInput, diff};
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::Plan;
 use redrive_topology::spec::Identity;
 use redrive_topology::validate::validate;
 use serde_json::{Value, json};
@@ -88,9 +88,15 @@ fn spec(shape: Shape, name: &str, vhost: &str, deletion: &str) -> Value {
 }
 
 /// What a script must write for these pipelines, by vhost.
-pub(crate) fn plans(pipelines: &[RetryPipeline], overview: &Value) -> Result<Vec<(String, Plan)>> {
+pub(crate) fn change_lists(
+    pipelines: &[RetryPipeline],
+    overview: &Value,
+) -> Result<Vec<(String, ChangeList)>> {
     let facts = facts(overview).ok_or("the broker's overview has another shape")?;
-    pipelines.iter().map(|object| Ok((object.spec.vhost().to_owned(), plan(object, &facts)?))).collect()
+    pipelines
+        .iter()
+        .map(|object| Ok((object.spec.vhost().to_owned(), change_list(object, &facts)?)))
+        .collect()
 }
 
 fn facts(overview: &Value) -> Option<BrokerFacts> {
@@ -102,7 +108,7 @@ fn facts(overview: &Value) -> Option<BrokerFacts> {
     Some(BrokerFacts { version, exchange_types })
 }
 
-fn plan(object: &RetryPipeline, facts: &BrokerFacts) -> Result<Plan> {
+fn change_list(object: &RetryPipeline, facts: &BrokerFacts) -> Result<ChangeList> {
     let identity = Identity {
         cluster: "0d5a8f5c-9a8f-4f0e-8b39-1c5b7a4a6f10".to_owned(),
         namespace: "bench-script-0".to_owned(),
@@ -128,5 +134,5 @@ fn plan(object: &RetryPipeline, facts: &BrokerFacts) -> Result<Plan> {
         existing_pipelines: None,
         applied: None,
     });
-    Ok(comparison.plan)
+    Ok(comparison.change_list)
 }

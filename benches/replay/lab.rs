@@ -7,8 +7,8 @@ use lapin::options::{BasicPublishOptions, ConfirmSelectOptions, QueuePurgeOption
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Connection};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::{Endpoint, amqp};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::{Endpoint, amqp};
 use reqwest::{Client, Method, Url};
 use serde_json::{Value, json};
 

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Api, Client, Config, Resource, ResourceExt};
-use redrive::resources::{DlqReplay, ReplayPlan, ReplaySummary, RetryPipeline};
+use redrive_resources::{DlqReplay, ReplayPlan, ReplaySummary, RetryPipeline};
 use serde_json::{Value, from_value, json};
 
 use crate::lab::WORK_QUEUE;

@@ -8,8 +8,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, SystemTime};
 
 use kube::ResourceExt;
-use redrive::resources::ReplayPlan;
-use redrive::resources::conditions::ReplayReason;
+use redrive_resources::ReplayPlan;
+use redrive_resources::conditions::ReplayReason;
 use serde_json::Value;
 
 use crate::lab::{DLQ, Lab, WORK_QUEUE};

@@ -14,10 +14,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::Result;
 use crate::orders::{Ends, Order};
 use crate::topology::Topology;
-use crate::workers;
+use crate::{Result, workers};
 
 /// How long a message that is in a queue may take to come.
 const PATIENCE: Duration = Duration::from_secs(10);

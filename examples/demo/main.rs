@@ -28,10 +28,9 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use broker::Broker;
 use clap::Parser;
 use kube::Client;
-
-use broker::Broker;
 use screen::Screen;
 use show::Show;
 use topology::Topology;

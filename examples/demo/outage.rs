@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::orders::{Order, Outcome};

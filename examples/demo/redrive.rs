@@ -6,8 +6,8 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use k8s_openapi::jiff::Timestamp;
 use kube::{Api, Client};
-use redrive::resources::conditions::ReplayReason;
-use redrive::resources::{DlqReplay, ReplaySummary};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplaySummary};
 
 use crate::{Arguments, Result};
 

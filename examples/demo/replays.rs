@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use kube::Client;
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 
 use crate::orders::{Order, Outcome, Report};
 use crate::redrive::{Output, Person, Redrive, summary};

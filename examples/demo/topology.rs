@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kube::{Api, Client};
-use redrive::resources::{QueueRole, RetryPipeline};
+use redrive_resources::{QueueRole, RetryPipeline};
 
 use crate::Result;
 
@@ -71,7 +71,7 @@ impl Topology {
     }
 }
 
-fn tier(source: &str, (number, (queue, delay)): (u32, (&String, &redrive::resources::Duration))) -> Tier {
+fn tier(source: &str, (number, (queue, delay)): (u32, (&String, &redrive_resources::Duration))) -> Tier {
     Tier {
         queue: queue.clone(),
         way_back: format!("{source}.return.{number}"),

@@ -5,7 +5,7 @@
 # The name in the sources of the chart. The project does not own it.
 readonly PLACEHOLDER=redrive/redrive
 
-VERSION=$(sed -n 's/^version = "\(.*\)"$/\1/p;/^version/q' Cargo.toml)
+VERSION=$(sed -n 's/^version = "\(.*\)"$/\1/p;/^version = /q' Cargo.toml)
 REPOSITORY=$(sed -n 's/^repository = "\(.*\)"$/\1/p' Cargo.toml)
 if [[ ! $REPOSITORY =~ ^https://github\.com/([A-Za-z0-9-]+/[A-Za-z0-9._-]+)$ || $REPOSITORY == *.git ]]; then
     echo "the repository in Cargo.toml is \"$REPOSITORY\": write https://github.com/OWNER/NAME" >&2

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
-use crate::brokers::text_file::{NotText, decode};
+use redrive_brokers::text_file::{NotText, decode};
 
 /// The size above which an input is refused.
 #[derive(Clone, Copy, Debug)]

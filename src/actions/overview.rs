@@ -11,12 +11,15 @@ mod monitor;
 mod other_queues;
 mod pipelines;
 mod recent_errors;
+pub(crate) mod recovery_label;
 mod rows;
 #[cfg(test)]
 mod tests;
 mod watched_broker;
 
 use kube::ResourceExt;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, QueueDepth, RetryPipeline};
 
 pub(crate) use self::cache::pause_after;
 pub(crate) use self::causes::{CauseReader, MAX_CAUSES, PARALLEL_READS, urgency};
@@ -25,8 +28,6 @@ pub(crate) use self::monitor::{ClusterQuery, OverviewMonitor};
 pub(crate) use self::rows::{
     CauseLine, CauseList, DataAge, DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow,
 };
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, QueueDepth, RetryPipeline};
 
 /// Keeps the replays that have not ended. Replays that await approval come first.
 pub(crate) fn retain_open(replays: &mut Vec<DlqReplay>) {

@@ -12,6 +12,8 @@ pub(crate) mod upload;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use redrive_brokers::interface::{Broker, QueueLock, QueueWriteError, QueueWriter, ReopenOutcome};
+use redrive_resources::AcceptedLoss;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::error::RestoreError;
@@ -20,8 +22,6 @@ pub(crate) use self::messages::{CheckedExport, ExportMessages};
 use self::messages::{LoggedLines, RestoreTotals};
 use self::progress::RestoreProgress;
 use self::room::RestoreTarget;
-use crate::brokers::interface::{Broker, QueueLock, QueueWriteError, QueueWriter, ReopenOutcome};
-use crate::resources::AcceptedLoss;
 
 const CONNECTION_NAME: &str = "redrive restore";
 

@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use http::{HeaderName, HeaderValue};
 use kube::Config;
 use kube::config::{InferConfigError, KubeConfigOptions, Kubeconfig, KubeconfigError};
+use redrive_brokers::interface::Capabilities;
+use redrive_resources::RetryPipeline;
 use redrive_topology::formatting::shell_word;
 
-use super::escape::lines;
-use crate::actions::cluster::Connected;
+use super::render::escape::lines;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::missing;
 use crate::actions::error::{API_SERVER, ActionError, chain};
-use crate::actions::missing;
-use crate::brokers::interface::Capabilities;
 use crate::ops::kubernetes::{self, apply_no_proxy};
-use crate::resources::RetryPipeline;
 
 /// Why the cluster can't be reached, or has refused a request.
 #[derive(Debug, thiserror::Error)]
@@ -101,7 +101,7 @@ impl Cluster {
     pub(super) fn with_kubectl_flags(&self, text: impl std::fmt::Display) -> String {
         let flags = self.flags().into_iter().filter(|(flag, _)| *flag != "-n");
         let flags: String = flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect();
-        super::escape::lines(&format!("{text}{flags}"))
+        super::render::escape::lines(&format!("{text}{flags}"))
     }
 
     /// The namespace that `kubectl apply` would use. Without a kubeconfig it is the pod's namespace or `default`.

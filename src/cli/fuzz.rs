@@ -3,8 +3,8 @@
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
-use super::broker_access::address::GivenAddress;
-use super::framework_file;
+use super::flags::broker_access::address::GivenAddress;
+use super::flags::framework_file;
 use super::manifest::Manifests;
 
 /// Checks that each problem's line is within the file, and that each accepted spec survives a JSON round trip.

@@ -1,11 +1,19 @@
 //! Reads and validates the RetryPipeline manifests in files. Each problem has its file, document, line and field.
 
+pub(super) mod input_files;
 mod metadata;
+pub(super) mod rules;
+pub(super) mod schema;
 mod typos;
+pub(super) mod yaml;
 
 use std::collections::HashMap;
 use std::fmt;
 
+use redrive_brokers::interface::Capabilities;
+use redrive_resources::annotations::ALLOW_RECREATE;
+use redrive_resources::rules::PRESET_NEEDS_QUEUE;
+use redrive_resources::{BreakerMode, GROUP, RetryPipelineSpec, VERSION};
 use redrive_topology::names;
 use redrive_topology::observed::Observed;
 use redrive_topology::spec::Identity;
@@ -13,14 +21,9 @@ use redrive_topology::validate::{self, Pipeline};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
+use self::input_files::InputFiles;
+use self::yaml::{Lines, Segment, YamlDocument};
 use super::cluster::DefaultNamespace;
-use super::input_files::InputFiles;
-use super::yaml::{self, Lines, Segment, YamlDocument};
-use super::{rules, schema};
-use crate::brokers::interface::Capabilities;
-use crate::resources::annotations::ALLOW_RECREATE;
-use crate::resources::rules::PRESET_NEEDS_QUEUE;
-use crate::resources::{BreakerMode, GROUP, RetryPipelineSpec, VERSION};
 
 /// A problem that prevents planning a pipeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use crate::resources::conditions::ReplayReason;
+use redrive_resources::conditions::ReplayReason;
 
 /// The result of a command, from best to worst, so that the maximum of several results is the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

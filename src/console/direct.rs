@@ -6,25 +6,25 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::edit::json_difference::compact;
+use redrive_brokers::interface::{Broker, BrokerError, Capabilities};
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::edit::json_difference::compact;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::conditions::ReplayReason::{Cancelled, PreflightFailed};
+use redrive_resources::{DlqReplay, ReplayEdit, ReplaySummary, Time};
 use redrive_topology::formatting::shell_word;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
-use crate::actions::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
-use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver, PlanRefusal};
-use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
-use crate::actions::explanation::RefusalExplanation;
-use crate::actions::plan_listing::PlanListing;
-use crate::brokers::interface::{Broker, BrokerError, Capabilities};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::conditions::ReplayReason::{Cancelled, PreflightFailed};
-use crate::resources::{DlqReplay, ReplayEdit, ReplaySummary, Time};
+use crate::actions::replay::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
+use crate::actions::replay::direct_replay::{DirectReplay, DirectReplayError, PartObserver, PlanRefusal};
+use crate::actions::replay::edit_examples::EditExample;
+use crate::actions::replay::explanation::RefusalExplanation;
+use crate::actions::replay::plan_listing::PlanListing;
 
 const MAX_REPLAYS: usize = 32;
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);

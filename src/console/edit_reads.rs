@@ -4,13 +4,13 @@ use std::sync::{Arc, OnceLock};
 
 use kube::ResourceExt;
 use parking_lot::Mutex;
+use redrive_resources::{DlqReplay, RetryPipeline};
 
 use super::scans::{QueueSource, Scans};
 use super::team::ReadScope;
-use crate::actions::cluster::Connected;
-use crate::actions::edit_examples::{EditExample, read_examples, scan_examples};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::resources::{DlqReplay, RetryPipeline};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::replay::edit_examples::{EditExample, read_examples, scan_examples};
 
 const MAX_READS: usize = 32;
 

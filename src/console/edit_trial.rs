@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use redrive_replay::edit::by_example::PathConflict;
-use redrive_replay::edit::json_difference::differences;
-use redrive_replay::edit::{EditFailure, JsonPatch, MessageEdit};
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::edit::by_example::PathConflict;
+use redrive_dead_letter::edit::json_difference::differences;
+use redrive_dead_letter::edit::{EditFailure, JsonPatch, MessageEdit};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::payload::EnvelopeFields;
 use redrive_replay::inspection::export::ExportReader;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::payload::EnvelopeFields;
 
 use super::index::MessageDetails;
 use super::scans::QueueScan;
-use crate::actions::edit_examples::{EditExample, MAX_CHANGES, shorten};
+use crate::actions::replay::edit_examples::{EditExample, MAX_CHANGES, shorten};
 
 const MAX_SHOWN: usize = 3;
 const CHUNK_MESSAGES: usize = 50;
@@ -200,7 +200,7 @@ fn describe_failure(patch: &JsonPatch, failure: EditFailure) -> String {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
+    use redrive_dead_letter::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
     use rstest::rstest;
 
     use super::*;

@@ -5,23 +5,24 @@ mod error;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use redrive_replay::cause::{self, MAX_SELECTED_CAUSES};
+use redrive_dead_letter::cause;
+use redrive_dead_letter::cause::MAX_SELECTED_CAUSES;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::inspection::body_traits::BodyTrait;
 use redrive_replay::inspection::search::TextSearch;
-use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::selection::Criteria;
 use redrive_replay::settings::RunFence;
-use redrive_replay::time::TimestampExt;
+use redrive_resources::{
+    Category, DlqReplaySpec, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, ReplayTo, Selection,
+    TargetQueue, Time,
+};
 use redrive_topology::formatting::shell_word;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::error::FilterError;
 use super::error::PageError;
 use super::index::{ContentQuery, MAX_HEADER_BYTES, MessageIndex, MessageRow};
-use crate::resources::{
-    Category, DlqReplaySpec, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, ReplayTo, Selection,
-    TargetQueue, Time,
-};
 
 pub(super) const NEWEST_FIRST: &str = "newest";
 /// The maximum number of fingerprints in a command.
@@ -379,12 +380,12 @@ fn selection_flags(select: &Selection) -> String {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
-    use redrive_replay::message::Message;
-    use redrive_replay::sqs::format::{Arn, ReceivedMessage};
+    use redrive_dead_letter::message::Message;
+    use redrive_dead_letter::sqs::format::{Arn, ReceivedMessage};
     use rstest::rstest;
 
     use super::*;
-    use crate::actions::readable_queue::ReadableQueue;
+    use crate::actions::access::readable_queue::ReadableQueue;
 
     const NOW: Timestamp = Timestamp::constant(1_000, 0);
 
@@ -439,7 +440,7 @@ mod tests {
                 routing_key: "".into(),
                 attempts: None,
                 has_unknown_queue: false,
-                history: None,
+                trail: None,
             },
         ));
         index.is_complete = true;

@@ -12,20 +12,20 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use redrive_replay::cause::message_statistics::MessageStatistics;
-use redrive_replay::cause::row::SeenPeriod;
-use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
-use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
-use redrive_replay::dead_letter::origin;
-use redrive_replay::dead_letter::rewrite::last_replay;
-use redrive_replay::dead_letter::secrets::mask_secrets;
-use redrive_replay::framework::{is_body_copy, redelivery_warning};
+use redrive_dead_letter::broker_rules::{MissingTarget, missing_target};
+use redrive_dead_letter::cause::message_statistics::MessageStatistics;
+use redrive_dead_letter::cause::row::SeenPeriod;
+use redrive_dead_letter::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
+use redrive_dead_letter::framework::{is_body_copy, redelivery_warning};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{Message, body, truncate};
+use redrive_dead_letter::origin;
+use redrive_dead_letter::payload::Payload;
+use redrive_dead_letter::rewrite::last_replay;
+use redrive_dead_letter::secrets::mask_secrets;
 use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
-use redrive_replay::inspection::story::CopyHistory;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::{Message, body, truncate};
-use redrive_replay::payload::Payload;
+use redrive_replay::inspection::story::CopyTrail;
 use redrive_replay::selection::earliest_failure;
 use redrive_topology::routes::roles::QueueRoutes;
 
@@ -35,10 +35,10 @@ use self::details::SHOWN_BODY_BYTES;
 use self::failure_times::FailureTimes;
 use self::records::CompressedRecords;
 pub(super) use self::search::ContentQuery;
-use crate::actions::expiry::OldestSend;
-use crate::actions::header_names::HeaderNameSample;
-use crate::actions::plan_listing::ListedMessage;
-use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::read::expiry::OldestSend;
+use crate::actions::read::header_names::HeaderNameSample;
+use crate::actions::replay::plan_listing::ListedMessage;
 
 const MAX_ROWS: usize = 100_000;
 /// The memory limit for the rows of an index, including their causes and variants.
@@ -89,7 +89,7 @@ pub(super) struct MessageRow {
     /// The application's headers, each as `NAME=VALUE`.
     pub(super) headers: Box<[Arc<str>]>,
     /// `None` unless it was replayed, set aside or restored.
-    pub(super) history: Option<Box<CopyHistory>>,
+    pub(super) trail: Option<Box<CopyTrail>>,
 }
 
 impl MessageRow {
@@ -326,14 +326,14 @@ impl MessageIndex {
             has_whole_body: false,
             is_body_unread: false,
             headers,
-            history: self.read_history(message),
+            trail: self.read_trail(message),
         }
     }
 
-    fn read_history(&mut self, message: &Message) -> Option<Box<CopyHistory>> {
-        let history = CopyHistory::exists(message).then(|| CopyHistory::read(message))?;
-        self.row_bytes += history.bytes();
-        Some(Box::new(history))
+    fn read_trail(&mut self, message: &Message) -> Option<Box<CopyTrail>> {
+        let trail = CopyTrail::exists(message).then(|| CopyTrail::read(message))?;
+        self.row_bytes += trail.bytes();
+        Some(Box::new(trail))
     }
 
     fn read_key(&mut self, message: &Message) -> Option<Box<str>> {
@@ -473,8 +473,8 @@ impl MessageIndex {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
+    use redrive_dead_letter::message::HeaderValue;
     use redrive_replay::inspection::search::TextSearch;
-    use redrive_replay::message::HeaderValue;
 
     use super::*;
 

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::scans::{QueueSource, Scans};
-use crate::actions::retry_report::RetryReport;
+use crate::actions::read::retry_report::RetryReport;
 
 const MAX_QUEUES: usize = 16;
 const READ_PAUSE: Duration = Duration::from_secs(15);

@@ -13,11 +13,14 @@ use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use parking_lot::{Mutex, MutexGuard};
-use redrive_replay::framework::FrameworkTable;
+use redrive_brokers::interface::{Capabilities, LedgerState, MessageVisitor};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::Message;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplayFrom, RetryPipeline};
 use redrive_topology::statistics::STATISTICS_DELAY;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -28,18 +31,15 @@ use self::following::ScanTrigger;
 use self::memory::ScanUse;
 use super::index::MessageIndex;
 use super::team::{QueueAccess, ScanLimits};
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::leased_read::{BILLED_COUNT_PAUSE, permit_read};
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::access::{credentials, list};
 use crate::actions::error::ActionError;
-use crate::actions::expiry::NextExpiry;
-use crate::actions::leased_read::{BILLED_COUNT_PAUSE, permit_read};
 use crate::actions::overview::{CauseReader, PARALLEL_READS, pause_after};
-use crate::actions::port_forward::ReachedBroker;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::actions::retries::ApplicationRetries;
-use crate::actions::{credentials, list};
-use crate::brokers::interface::{Capabilities, LedgerState, MessageVisitor};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ReplayFrom, RetryPipeline};
+use crate::actions::read::expiry::NextExpiry;
+use crate::actions::read::retries::ApplicationRetries;
 
 /// The maximum number of messages that a scan reads. It exceeds what an index holds, because a partial read can reorder
 /// a quorum queue.
@@ -487,9 +487,9 @@ impl QueueScan {
         }
         let coverage = match scans.overview.as_ref().zip(pipeline) {
             Some((overview, pipeline)) => {
-                overview.share_read(pipeline, &*open, queues, SCAN_LIMIT, self.clone()).await
+                overview.share_read(pipeline, &*open, queues, SCAN_LIMIT, IndexWriter(self.clone())).await
             }
-            None => open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await.map(|scan| {
+            None => open.scan(SCAN_LIMIT, &scans.stop, IndexWriter(self.clone())).await.map(|scan| {
                 if self.source.capabilities().has_leased_reads {
                     self.progress().end_leased_read(&scan, state);
                 }
@@ -543,9 +543,12 @@ impl QueueScan {
     }
 }
 
-impl MessageVisitor for Arc<QueueScan> {
+/// Adds the messages to the index of a scan, which pages read meanwhile.
+struct IndexWriter(Arc<QueueScan>);
+
+impl MessageVisitor for IndexWriter {
     fn visit(&mut self, message: Message) {
-        if let Some(index) = &mut self.progress().index {
+        if let Some(index) = &mut self.0.progress().index {
             index.add(message);
         }
     }

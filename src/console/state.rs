@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use redrive_replay::dead_letter::trace_link::TraceUrl;
-use redrive_replay::framework::FrameworkTable;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::key::KeyLocation;
+use redrive_resources::{OidcAccount, ReplayFrom, RetryPipeline};
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
@@ -21,13 +23,12 @@ use super::scans::{QueueSource, Scans};
 use super::settings::{ApprovalNames, TeamSettings};
 use super::stories::StoryReads;
 use super::team::{MessageData, QueueAccess, TeamCluster, TeamUser};
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::list;
+use crate::actions::access::list::Listable;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::error::ActionError;
-use crate::actions::list::{self, Listable};
 use crate::actions::overview::OverviewMonitor;
-use crate::actions::port_forward::ReachedBroker;
-use crate::brokers::interface::Capabilities;
-use crate::resources::{OidcAccount, ReplayFrom, RetryPipeline};
 
 pub(super) const READ_ONLY: &str =
     "To replay, discard or restore messages, start the console with --broker and --allow-writes.";

@@ -13,8 +13,8 @@ use super::filter::{FilterError, MessageFilter};
 use super::index::{MessageIndex, MessageRow};
 use super::scans::{QueueScanError, QueueSource, Scans};
 use super::team::QueueAccess;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::actions::story::{
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::read::story::{
     AuditStreamGap, MAX_WAITING_MATCHES, StoryQuery, StoryReport, StorySearch, default_directories,
 };
 
@@ -176,7 +176,7 @@ impl StoryRead {
         let mut evidence = StoryEvidence::new(self.source.capabilities());
         evidence.set_earlier_read(index.queue.name.clone(), read);
         for (position, row) in index.rows.iter().enumerate() {
-            evidence.add_copy(matches.contains(&position), row.history.is_some(), || to_copy(index, row));
+            evidence.add_copy(matches.contains(&position), row.trail.is_some(), || to_copy(index, row));
         }
         evidence
     }
@@ -191,6 +191,6 @@ fn to_copy(index: &MessageIndex, row: &MessageRow) -> MessageCopy {
         key: listed.key,
         error: listed.error.lines().next().unwrap_or_default().to_owned(),
         failed: row.time,
-        history: row.history.as_deref().cloned().unwrap_or_default(),
+        trail: row.trail.as_deref().cloned().unwrap_or_default(),
     }
 }

@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use kube::Client;
+use redrive_brokers::address_guard::AddressGuard;
 
 use self::grant::RecentReads;
 pub(super) use self::grant::{QueueAccess, ReadScope};
 pub(super) use self::user::TeamUser;
 pub(super) use self::visibility::MessageData;
 use super::settings::{ApprovalNames, TeamSettings};
-use crate::brokers::address_guard::AddressGuard;
 
 pub(crate) struct TeamCluster {
     pub(super) name: String,

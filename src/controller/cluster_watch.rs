@@ -18,6 +18,7 @@ use kube::runtime::WatchStreamExt;
 use kube::runtime::reflector::Store;
 use kube::runtime::watcher::{self, Event, watcher};
 use kube::{Api, Client, ResourceExt};
+use redrive_resources::RetryPipeline;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -26,7 +27,6 @@ use crate::controller::backoff::{doubling_up_to, jittered};
 use crate::controller::pipeline_name::PipelineName;
 use crate::kubernetes::rabbitmq_cluster::facts::{self, ClusterFacts, ClusterName};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
-use crate::resources::RetryPipeline;
 
 /// The pipelines to trigger, and the channel for it.
 pub(crate) struct ClusterWatch {

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use redrive_brokers::interface::{Broker, BrokerError};
+use redrive_brokers::term::Term;
 use redrive_topology::finding::Finding;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
-
-use crate::brokers::interface::{Broker, BrokerError};
-use crate::ops::term::Term;
 
 /// How long a reconciliation waits for the first pass of a task.
 const FIRST_PASS_WAIT: Duration = Duration::from_secs(2);

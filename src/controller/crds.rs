@@ -10,11 +10,11 @@ use http::Request;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::ListParams;
 use kube::{Api, Client};
+use redrive_resources::{GROUP, VERSION, crds};
 use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{ControllerError, GuardedPipeline};
-use crate::resources::{GROUP, VERSION, crds};
 
 /// The API server publishes a changed CRD with a delay of some seconds.
 const PATIENCE: Duration = Duration::from_secs(30);

@@ -5,8 +5,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
-
-use crate::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 
 /// The time after which one read checks whether the message with the highest count has left the queue.
 const RETENTION: Duration = Duration::from_secs(7 * 24 * 3_600);

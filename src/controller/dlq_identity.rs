@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use kube::runtime::reflector::Store;
+use redrive_resources::{DlqReplay, RetryPipeline};
 
 use super::GuardedPipeline;
-use crate::resources::{DlqReplay, RetryPipeline};
 
 /// A dead-letter queue on a broker.
 pub(super) struct DlqIdentity<'a> {

@@ -8,10 +8,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client, Resource, ResourceExt};
+use redrive_resources::conditions::cut;
 use tokio::sync::Semaphore;
 
 use super::api_server::written;
-use crate::resources::conditions::cut;
 
 /// The maximum length of a note that the API server accepts.
 const MAX_NOTE: usize = 1_000;

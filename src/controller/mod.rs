@@ -52,6 +52,11 @@ use kube::runtime::reflector::Store;
 use kube::runtime::reflector::store::Writer;
 use kube::runtime::watcher;
 pub(crate) use kubernetes_cluster::api_server_addresses;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::QueueObserver;
+use redrive_brokers::rabbitmq::{BrokerMeter, WriteSupervision};
+use redrive_brokers::term::Term;
+use redrive_resources::RetryPipeline;
 pub use replay_settings::{AuditStream, ReplaySettings, WorkerMode};
 pub use settings::OperatorSettings;
 pub(crate) use settings::{BROKER_TIME_PERCENT, PROOF_INTERVAL};
@@ -64,14 +69,9 @@ use self::cluster_watch::ClusterWatch;
 use self::pipeline_name::PipelineName;
 use self::retry_pipeline::watch_pipelines;
 use self::shared_pipeline::SharedPipeline;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::QueueObserver;
-use crate::brokers::rabbitmq::{BrokerMeter, WriteSupervision};
 use crate::kubernetes::rabbitmq_cluster;
 pub use crate::kubernetes::replay::job::WorkerPodTemplate;
 use crate::ops::metrics::{Metrics, Reconciles};
-use crate::ops::term::Term;
-use crate::resources::RetryPipeline;
 
 /// A pipeline as the watch delivers it. One that can't be decoded does not stop the others.
 type GuardedPipeline = DeserializeGuard<SharedPipeline>;

@@ -6,12 +6,12 @@ use std::fmt::Debug;
 use kube::api::{Patch, PatchParams};
 use kube::core::NamespaceResourceScope;
 use kube::{Api, Client, Resource, ResourceExt};
+use redrive_resources::RetryPipeline;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::api_server::{WriteError, written};
-use crate::resources::RetryPipeline;
 
 /// The JSON patch operations from one status to another, by top-level keys; the keys in `others` are not changed.
 pub(super) fn steps(before: &impl Serialize, after: &impl Serialize, others: &[&str]) -> Vec<Value> {

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::interface::Broker;
+use redrive_brokers::term::Term;
 use tokio::sync::Semaphore;
 
 use super::broker_budget::BrokerBudget;
 use super::settings::OperatorSettings;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::Broker;
-use crate::ops::term::Term;
 
 /// The maximum number of pipelines that read one cluster in parallel. Each read holds some MiB of records.
 const PARALLEL_READS: usize = 4;

@@ -2,9 +2,9 @@
 
 use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
+use redrive_resources::RetryPipeline;
 
 use super::GuardedPipeline;
-use crate::resources::RetryPipeline;
 
 /// Namespace and name of a pipeline.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -7,18 +7,18 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use kube::ResourceExt;
-use redrive_replay::cause::row::CauseRow;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::interface::{BrokerError, ScanError};
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_resources::conditions::shortened;
+use redrive_resources::{RecentCause, RecentErrors, RetryPipeline, Time};
 use tokio::time::{Instant, interval};
 use tokio_util::sync::CancellationToken;
 
 use super::Context;
 use super::patch_status::write_part;
 use super::retry_pipeline::{fresh_endpoint, replay_endpoint, uid};
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::{BrokerError, ScanError};
 use crate::kubernetes::recent_errors::read_recent_errors;
-use crate::resources::conditions::shortened;
-use crate::resources::{RecentCause, RecentErrors, RetryPipeline, Time};
 
 /// A check reads only in-memory state.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use parking_lot::Mutex;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_resources::RetryPipelineSpec;
 
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::connection_secret::{
     ConnectionSecret, ConnectionSecretError, InvalidConnection, SecretConnection,
 };
-use crate::resources::RetryPipelineSpec;
 
 /// Why a Secret gives no endpoint.
 #[derive(Debug, thiserror::Error)]

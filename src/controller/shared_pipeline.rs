@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
+use redrive_resources::RetryPipeline;
 use serde::{Deserialize, Deserializer};
-
-use crate::resources::RetryPipeline;
 
 /// A pipeline as it is watched.
 #[derive(Clone, Debug)]

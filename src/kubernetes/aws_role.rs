@@ -3,11 +3,10 @@
 //! Any tenant can name any role, so only the external id separates tenants. It consists of the installation's cluster
 //! id and the resource's namespace, and never comes from a spec, a Secret or a status.
 
-use redrive_replay::sqs::format::Arn;
-use redrive_replay::sqs::format::address::{SqsAddress, SqsAddressError};
-
-use crate::brokers::endpoint::{BrokerEndpoint, SqsEndpointError};
-use crate::resources::Broker;
+use redrive_brokers::endpoint::{BrokerEndpoint, SqsEndpointError};
+use redrive_dead_letter::sqs::format::Arn;
+use redrive_dead_letter::sqs::format::address::{SqsAddress, SqsAddressError};
+use redrive_resources::Broker;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RoleReferenceError {

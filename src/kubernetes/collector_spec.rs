@@ -1,7 +1,7 @@
 //! The streams that a pipeline asks of its broker's collector.
 
-use crate::brokers::interface::CollectorSpec;
-use crate::resources::RetryPipelineSpec;
+use redrive_brokers::interface::CollectorSpec;
+use redrive_resources::RetryPipelineSpec;
 
 /// `None` if the broker has no collector. `owner` is `CLUSTER/NAMESPACE/NAME`.
 pub(crate) fn to_collector_spec(spec: &RetryPipelineSpec, owner: String) -> Option<CollectorSpec> {

@@ -12,13 +12,13 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
+use redrive_brokers::endpoint::{BrokerEndpoint, KafkaSecretError, SqsEndpointError};
+use redrive_brokers::interface::Capabilities;
+use redrive_brokers::rabbitmq::{Endpoint, EndpointError};
+use redrive_resources::annotations::{BROKER_CREDENTIALS, GRANTS};
+use redrive_resources::{Broker, RetryPipelineSpec};
 
 pub(crate) use self::kafka::kafka_options;
-use crate::brokers::endpoint::{BrokerEndpoint, KafkaSecretError, SqsEndpointError};
-use crate::brokers::interface::Capabilities;
-use crate::brokers::rabbitmq::{Endpoint, EndpointError};
-use crate::resources::annotations::{BROKER_CREDENTIALS, GRANTS};
-use crate::resources::{Broker, RetryPipelineSpec};
 
 /// The key of a connection Secret that names the second Secret.
 const REFERENCE_KEY: &str = "credentialsSecret";

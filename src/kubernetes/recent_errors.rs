@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::message::Message;
-use redrive_replay::time::{TimestampExt, to_epoch_seconds};
-
-use crate::brokers::interface::{Broker, LockPolicy, MessageVisitor, OpenOptions, ScanError};
-use crate::replay_worker::clock;
-use crate::replay_worker::survey::SurveyCounter;
-use crate::resources::RetryPipeline;
+use redrive_brokers::interface::{Broker, LockPolicy, MessageVisitor, OpenOptions, ScanError};
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::time::{TimestampExt, to_epoch_seconds};
+use redrive_resources::RetryPipeline;
+use redrive_worker::clock;
+use redrive_worker::survey::SurveyCounter;
 
 pub(crate) const MAX_RECENT_CAUSES: usize = 5;
 /// Each reader holds the queue only for a moment.
@@ -55,7 +54,7 @@ fn to_causes(pipeline: &RetryPipeline, samples: Vec<Message>, now: Timestamp) ->
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::message::{HeaderValue, Properties};
+    use redrive_dead_letter::message::{HeaderValue, Properties};
     use serde_json::json;
 
     use super::*;

@@ -12,11 +12,11 @@ use hyper_util::client::proxy::matcher::Matcher;
 use kube::client::{Body, ClientBuilder};
 use kube::config::InferConfigError;
 use kube::{Client, Config};
+use redrive_brokers::term::Term;
 use tower::{BoxError, Layer, Service};
 use tower_http::timeout::TimeoutBody;
 
 use super::metrics::Calls;
-use super::term::Term;
 
 /// How the API server is reached: by a kubeconfig, or from inside the cluster.
 ///

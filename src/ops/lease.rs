@@ -16,9 +16,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
+use redrive_brokers::term::Term;
 use tokio::time::{sleep, timeout};
-
-use super::term::Term;
 
 /// The time from the last renewal of a crashed leader until another process leads.
 const LASTS: Duration = Duration::from_secs(15);

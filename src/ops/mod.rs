@@ -1,5 +1,5 @@
-//! Operations: leader election, metrics, traces and probes. This module knows neither pipelines nor brokers: each
-//! layer registers its own metrics.
+//! Operations: leader election, metrics, traces and probes. This module knows no pipelines: each layer
+//! registers its own metrics.
 
 pub mod admin;
 pub mod kubernetes;
@@ -7,5 +7,4 @@ pub mod lease;
 pub mod metrics;
 #[cfg(target_os = "linux")]
 mod process_metrics;
-pub mod term;
 pub mod traces;

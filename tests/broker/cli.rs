@@ -5,15 +5,15 @@ mod status;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, Management};
-use redrive::resources::RetryPipelineSpec;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, Management};
+use redrive_resources::RetryPipelineSpec;
+use redrive_topology::change_list::Step;
 use redrive_topology::diff::{self, ComparisonInput};
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::{Binding, Destination, Exchange, Queue, QueueType};
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::Step;
 use redrive_topology::spec::Identity;
 use redrive_topology::validate;
 use reqwest::Url;
@@ -102,8 +102,8 @@ impl Vhost {
             existing_pipelines: None,
             applied: None,
         });
-        assert_eq!(difference.plan.blocked, []);
-        for planned in difference.plan.steps {
+        assert_eq!(difference.change_list.blocked, []);
+        for planned in difference.change_list.steps {
             self.run(planned.step).await;
         }
     }

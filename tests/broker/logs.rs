@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 
 use lapin::BasicProperties;
 use lapin::options::BasicPublishOptions;
-use redrive::brokers::rabbitmq::is_loggable;
+use redrive_brokers::rabbitmq::is_loggable;
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, filter_fn};
 use tracing_subscriber::fmt::format::{DefaultFields, Format};
 use tracing_subscriber::fmt::writer::BoxMakeWriter;

@@ -6,9 +6,9 @@ use std::process::{Command, Stdio};
 use lapin::BasicProperties;
 use lapin::options::{BasicGetOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::brokers::rabbitmq::convert;
-use redrive::brokers::rabbitmq::replay::lock;
-use redrive_replay::message::HeaderValue;
+use redrive_brokers::rabbitmq::convert;
+use redrive_brokers::rabbitmq::replay::lock;
+use redrive_dead_letter::message::HeaderValue;
 use redrive_topology::model::QueueType::{self, Classic, Quorum};
 
 use crate::command::{Ended, feed, redrive};

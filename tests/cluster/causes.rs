@@ -7,7 +7,7 @@ use lapin::BasicProperties;
 use lapin::options::BasicRejectOptions;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::ops::metrics::MetricsFormat;
-use redrive::resources::DeadLetterSurvey;
+use redrive_resources::DeadLetterSurvey;
 use serde_json::{Value, json};
 
 use crate::inspect::{ids, inspect, run};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kube::Api;
 use kube::api::ListParams;
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use redrive_testkit::test_cluster;
 use serde_json::{Value, json};
 

@@ -187,7 +187,7 @@ async fn repair_is_reported_after_a_status_conflict() {
     world.broker.delete(&["queues", &world.vhost, "orders.queue.dlq"]).await;
     until_conflict(&world).await;
     world.until_event("orders", "queue orders.queue.dlq is missing").await;
-    let counted = |pipeline: &redrive::resources::RetryPipeline| {
+    let counted = |pipeline: &redrive_resources::RetryPipeline| {
         let drift = pipeline.status.as_ref().and_then(|status| status.drift.as_ref());
         drift.is_some_and(|drift| drift.count >= 1)
     };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive::resources::DetectionMode;
+use redrive_resources::DetectionMode;
 use serde_json::{Value, json};
 
 use crate::deletion::nothing_is_left;
@@ -30,7 +30,7 @@ pub(crate) async fn create_ready(world: &World, owner: &Owner, spec: Value) {
     world.ready("orders").await;
 }
 
-fn cluster_uid(pipeline: &redrive::resources::RetryPipeline) -> Option<String> {
+fn cluster_uid(pipeline: &redrive_resources::RetryPipeline) -> Option<String> {
     pipeline.status.as_ref().and_then(|status| status.cluster_uid.clone())
 }
 
@@ -164,7 +164,7 @@ async fn topology_is_declared_again_on_a_recreated_cluster() {
     owner.create(CLUSTER, &new, addresses(&new.address, &new)).await;
     let after = world.ready("orders").await;
     assert!(cluster_uid(&after).is_some() && cluster_uid(&after) != cluster_uid(&before));
-    let broker_id = |pipeline: &redrive::resources::RetryPipeline| pipeline.status.clone().unwrap().broker_id;
+    let broker_id = |pipeline: &redrive_resources::RetryPipeline| pipeline.status.clone().unwrap().broker_id;
     assert_ne!(broker_id(&after), broker_id(&before));
     assert_eq!(new.names("queues", &world.vhost).await.len(), 4);
     let drift = after.status.as_ref().unwrap().drift.as_ref();

@@ -60,7 +60,7 @@ fn difference(before: &[String], after: &[String]) -> Vec<String> {
 }
 
 /// The count of status.drift and its last finding.
-fn drift(pipeline: &redrive::resources::RetryPipeline) -> (i64, String) {
+fn drift(pipeline: &redrive_resources::RetryPipeline) -> (i64, String) {
     let drift = pipeline.status.as_ref().and_then(|status| status.drift.clone()).unwrap_or_default();
     let last = drift.last.map(|last| format!("{} {} {:?}", last.object, last.what, last.action));
     (drift.count, last.unwrap_or_default())

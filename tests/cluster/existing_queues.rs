@@ -8,7 +8,7 @@ use futures::StreamExt;
 use lapin::BasicProperties;
 use lapin::options::{BasicAckOptions, BasicRejectOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use rstest::rstest;
 use serde_json::{Value, json};
 

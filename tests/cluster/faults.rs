@@ -306,7 +306,7 @@ async fn another_broker_behind_the_same_secret_is_not_written_to() {
     let mistyped =
         json!({"metadata": {"annotations": {"redrive.dev/accept-broker": "typo"}}, "spec": {"adopt": true}});
     world.patch("orders", mistyped).await;
-    let has_seen = |found: &redrive::resources::RetryPipeline| {
+    let has_seen = |found: &redrive_resources::RetryPipeline| {
         let conditions = &found.status.as_ref().unwrap().conditions;
         conditions.iter().any(|one| one.observed_generation == found.metadata.generation)
     };

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use redrive::resources::Broker;
+use redrive_resources::Broker;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;

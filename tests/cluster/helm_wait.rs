@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use redrive::controller::OperatorSettings;
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::command::Ended;

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::clusters::CLUSTER;

@@ -4,10 +4,10 @@ use std::process::Command;
 
 use kube::Api;
 use kube::api::{Patch, PatchParams, PostParams};
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::amqp;
-use redrive::brokers::rabbitmq::replay::lock;
-use redrive::resources::DlqReplay;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::amqp;
+use redrive_brokers::rabbitmq::replay::lock;
+use redrive_resources::DlqReplay;
 use serde_json::{Value, json};
 
 use crate::support::amqp::endpoint;

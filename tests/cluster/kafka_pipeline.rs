@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
 use redrive::ops::metrics::MetricsFormat;
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord, pki};
 use serde_json::{Value, json};
 

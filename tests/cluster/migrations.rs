@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::amqp::{connect, declared};
-use redrive::resources::RetryPipeline;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::amqp::{connect, declared};
+use redrive_resources::RetryPipeline;
 use redrive_testkit::full::size;
 use serde_json::{Value, json};
 

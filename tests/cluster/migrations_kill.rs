@@ -1,6 +1,6 @@
 //! `kill -9` while messages are being moved.
 
-use redrive::brokers::rabbitmq::moving::WINDOW;
+use redrive_brokers::rabbitmq::moving::WINDOW;
 use redrive_testkit::full::size;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::json;
 
 use crate::support::broker::Broker;

@@ -98,7 +98,7 @@ async fn surveys_use_no_more_deliveries_once_half_of_the_limit_is_used() {
     })
     .await;
     let wire = Wire::open(&world).await;
-    let message = redrive::brokers::rabbitmq::convert::message(
+    let message = redrive_brokers::rabbitmq::convert::message(
         wire.deliveries(DLQ).await.next().await.unwrap().unwrap(),
     );
     // The test's connection has used one delivery when it closed, and the first survey another.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use kube::api::PostParams;
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::json;
 
 use crate::support::replays::{DLQ, SOURCE, moved, phase_of, text_of, verdict_of};
@@ -260,7 +260,7 @@ async fn replay_resumes_after_an_operator_restart() {
     let before = world.until_replay("r", "has moved something", |replay| moved(replay) >= 5).await;
     world.stop().await;
     let fence =
-        |replay: &redrive::resources::DlqReplay| replay.status.clone().unwrap().progress.unwrap().fence;
+        |replay: &redrive_resources::DlqReplay| replay.status.clone().unwrap().progress.unwrap().fence;
     // Messages that arrive meanwhile are beyond the fence.
     world.broker.fill(&world.vhost, DLQ, 4).await;
     world.start();

@@ -7,7 +7,7 @@ use futures::StreamExt as _;
 use kube::api::ListParams;
 use lapin::message::Delivery;
 use lapin::options::BasicAckOptions;
-use redrive::resources::{DlqReplay, RetryPipeline};
+use redrive_resources::{DlqReplay, RetryPipeline};
 use redrive_testkit::terminal::{assert_one_question, on_screen};
 use rstest::rstest;
 use serde_json::json;

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use kube::api::{Patch, PatchParams};
-use redrive::resources::DlqReplay;
-use redrive::resources::annotations::TEST_NOW;
+use redrive_resources::DlqReplay;
+use redrive_resources::annotations::TEST_NOW;
 use serde_json::json;
 
 use crate::support::amqp::{Failing, Wire, id, numbered};

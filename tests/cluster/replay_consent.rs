@@ -42,7 +42,7 @@ async fn pace_change_before_the_approval_creates_a_new_plan() {
     world.replay("r", json!({})).await;
     let first = world.until_phase("r", "AwaitingApproval").await.status.unwrap().plan.unwrap();
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 90}})).await;
-    let other = |replay: &redrive::resources::DlqReplay| {
+    let other = |replay: &redrive_resources::DlqReplay| {
         let plan = replay.status.as_ref().and_then(|status| status.plan.as_ref());
         plan.is_some_and(|plan| plan.hash != first.hash)
     };

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::{Value, json};
 
 use crate::support::replays::{DLQ, SOURCE, moved, phase_of, text_of, verdict_of};

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::PostParams;
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -20,7 +20,7 @@ async fn route_that_is_removed_stops_a_replay_unless_the_loss_is_accepted() {
     world.until_replay("running", "has moved a batch", |replay| moved(replay) == 2).await;
     broker.unbind(vhost, "amq.fanout", "q", "failed").await;
     let is_paused =
-        |replay: &redrive::resources::DlqReplay| replay.describe_phase().contains("acceptLoss: [Rejection]");
+        |replay: &redrive_resources::DlqReplay| replay.describe_phase().contains("acceptLoss: [Rejection]");
     world.until_replay("running", "names the exit", is_paused).await;
     world.edit_replay("running", json!({"cancel": true})).await;
     let cancelled = world.until_phase("running", "Cancelled").await;

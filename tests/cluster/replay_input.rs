@@ -1,7 +1,7 @@
 //! Invalid or risky replay requests. Each gets a message that names the fix, and no message moves.
 
 use kube::api::{Patch, PatchParams};
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::{Value, json};
 
 use crate::replay_refused::refused;

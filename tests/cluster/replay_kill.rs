@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use redrive_testkit::full::{long, size};
 use rstest::rstest;
 use serde_json::{Value, json};

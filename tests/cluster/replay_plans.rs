@@ -5,7 +5,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
 use lapin::BasicProperties;
-use redrive::resources::{DlqReplay, StayReason, StayedMessages};
+use redrive_resources::{DlqReplay, StayReason, StayedMessages};
 use redrive_topology::finding_code::FindingCode;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! Replays that are refused before they start, each with a message that names the fix.
 
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, numbered};

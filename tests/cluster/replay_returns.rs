@@ -1,11 +1,11 @@
 //! After the last message a replay waits, and counts the moved messages that are dead letters again.
 
 use futures::StreamExt;
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::Endpoint;
-use redrive::brokers::rabbitmq::amqp::connect;
-use redrive::brokers::rabbitmq::replay::lock;
-use redrive::resources::DlqReplay;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_brokers::rabbitmq::amqp::connect;
+use redrive_brokers::rabbitmq::replay::lock;
+use redrive_resources::DlqReplay;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, died_later, numbered};

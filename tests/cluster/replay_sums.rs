@@ -1,6 +1,6 @@
 //! Selected = moved + stayed + disappeared, however a replay ends.
 
-use redrive::resources::ReplaySummary;
+use redrive_resources::ReplaySummary;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, died_later};

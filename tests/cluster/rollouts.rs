@@ -61,7 +61,7 @@ impl World {
         .await
     }
 
-    async fn until_replay_says(&self, name: &str, text: &str) -> redrive::resources::DlqReplay {
+    async fn until_replay_says(&self, name: &str, text: &str) -> redrive_resources::DlqReplay {
         self.until_replay(name, text, |replay| text_of(replay, "Succeeded").contains(text)).await
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive::resources::{QueueRole, RetryPipeline};
+use redrive_resources::{QueueRole, RetryPipeline};
 use serde_json::{Value, json};
 
 use crate::inspect::{ids, run};

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::amqp::{Wire, id, numbered};

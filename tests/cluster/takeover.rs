@@ -1,7 +1,7 @@
 //! Pipelines that move to another name or Kubernetes cluster with their queues, and two operators that claim the same
 //! objects.
 
-use redrive::resources::RetryPipelineStatus;
+use redrive_resources::RetryPipelineStatus;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -136,7 +136,7 @@ fn every_listed_test_has_a_stage_and_a_reason() {
 fn every_listed_test_exists() {
     let mut missing = listed_tests();
     assert!(missing.len() > 100, "{} entries are found", missing.len());
-    for file in ["src", "tests"].into_iter().flat_map(rust_files) {
+    for file in ["crates", "src", "tests"].into_iter().flat_map(rust_files) {
         let source = read(&file);
         missing.retain(|test| !test.is_defined_in(&file, &source));
     }

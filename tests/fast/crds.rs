@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use redrive::resources::crds;
+use redrive_resources::crds;
 use serde_json::Value;
 
 /// The schema of each kind, by the kind's name.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use redrive::resources::conditions::{PipelineReason, ReplayReason};
+use redrive_resources::conditions::{PipelineReason, ReplayReason};
 
 use crate::command;
 use crate::command::{Ended, feed};

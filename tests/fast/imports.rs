@@ -1,4 +1,4 @@
-//! The imports between the files of `src` and of the pure crates, read with the parser of `syn`.
+//! The imports between the files of `src` and of the crates, read with the parser of `syn`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -7,7 +7,7 @@ use syn::visit::{self, Visit};
 use syn::{Attribute, Item, ItemUse, UseTree, Visibility};
 
 /// The folders in `crates` that count as top-level modules.
-pub(crate) const PURE_CRATES: [&str; 2] = ["topology", "replay"];
+pub(crate) const CRATES: [&str; 6] = ["topology", "dead-letter", "replay", "brokers", "resources", "worker"];
 
 /// A path from the root of `src`.
 pub(crate) type Module = Vec<String>;
@@ -73,7 +73,7 @@ impl Visit<'_> for Paths {
 
 /// The length of the path of the module's crate.
 fn crate_depth(module: &[String]) -> usize {
-    module.first().is_some_and(|first| PURE_CRATES.contains(&first.as_str())).into()
+    module.first().is_some_and(|first| CRATES.contains(&first.as_str())).into()
 }
 
 fn read(module: Module, files: &mut BTreeMap<Module, Paths>) {
@@ -94,7 +94,7 @@ fn read(module: Module, files: &mut BTreeMap<Module, Paths>) {
 /// The file that defines the item at `path` as seen from `from`, following re-exports. `None` for other crates.
 fn resolve(files: &BTreeMap<Module, Paths>, from: &[String], path: &[String]) -> Option<Module> {
     if let Some(name) = path[0].strip_prefix("redrive_") {
-        return resolve(files, &[name.to_owned()], &[&["self".to_owned()], &path[1..]].concat());
+        return resolve(files, &[name.replace('_', "-")], &[&["self".to_owned()], &path[1..]].concat());
     }
     let mut at = from.to_vec();
     if !["crate", "super", "self"].contains(&path[0].as_str()) && !files[from].children.contains(&path[0]) {
@@ -120,7 +120,7 @@ fn resolve(files: &BTreeMap<Module, Paths>, from: &[String], path: &[String]) ->
 pub(crate) fn imports() -> BTreeSet<(Module, Module)> {
     let mut files = BTreeMap::new();
     read(Vec::new(), &mut files);
-    for name in PURE_CRATES {
+    for name in CRATES {
         read(vec![name.to_owned()], &mut files);
     }
     let pairs = files.iter().flat_map(|(from, paths)| {

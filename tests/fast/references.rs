@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use expect_test::expect_file;
-use redrive::resources::crds;
+use redrive_resources::crds;
 use serde_json::Value;
 
 use crate::cli_help::{commands, complete_help};
@@ -232,10 +232,10 @@ impl Field<'_> {
 #[test]
 fn every_annotation_and_header_is_documented() {
     let sources = [
-        ("ANNOTATIONS", include_str!("../../src/resources/annotations.rs")),
+        ("ANNOTATIONS", include_str!("../../crates/resources/src/annotations.rs")),
         ("LABELS", include_str!("../../src/kubernetes/replay/job/manifest.rs")),
-        ("HEADERS", include_str!("../../crates/replay/src/message/replay_header.rs")),
-        ("ORIGINS", include_str!("../../crates/replay/src/dead_letter/origin.rs")),
+        ("HEADERS", include_str!("../../crates/dead-letter/src/message/replay_header.rs")),
+        ("ORIGINS", include_str!("../../crates/dead-letter/src/origin.rs")),
     ];
     let mut page = HEADERS.to_owned();
     for (place, source) in sources {

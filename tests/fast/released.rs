@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use redrive::resources::crds;
+use redrive_resources::crds;
 use serde_json::Value;
 
 /// The lines of a file in all releases that have it.

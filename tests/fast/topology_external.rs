@@ -1,6 +1,6 @@
 //! The parking lot of a pipeline with an External DLQ.
 
-use redrive::resources::RetryPipelineSpec;
+use redrive_resources::RetryPipelineSpec;
 use redrive_testkit::lab::{Lab, checked};
 use redrive_testkit::world::Write;
 use redrive_topology::model::{Args, ObjectKey, Queue, QueueType};
@@ -33,8 +33,8 @@ fn with_queues(names: &[&str]) -> Lab {
 }
 
 fn deleted_with_the_pipeline(lab: &Lab) -> Vec<String> {
-    let plan = lab.removal(false, |removal| removal.delete());
-    plan.steps.iter().filter_map(|planned| Some(planned.step.deleted()?.name().to_owned())).collect()
+    let change_list = lab.removal(false, |removal| removal.delete());
+    change_list.steps.iter().filter_map(|planned| Some(planned.step.deleted()?.name().to_owned())).collect()
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn only_the_parking_lot_is_marked_after_a_crash_at_any_write() {
     for writes in 0..6 {
         let mut lab = with_queues(&["orders", "dead"]);
         lab.crash(&on_call(), writes, false);
-        assert_eq!(lab.settle(&on_call()).plan.blocked, []);
+        assert_eq!(lab.settle(&on_call()).change_list.blocked, []);
         let marked = ["orders", "dead", PARKING_LOT].map(|queue| is_marked(&lab.world.observed, queue));
         assert_eq!(marked, [false, false, true]);
         assert_eq!(deleted_with_the_pipeline(&lab), [PARKING_LOT, "orders.return.replay"]);
@@ -53,7 +53,7 @@ fn only_the_parking_lot_is_marked_after_a_crash_at_any_write() {
 fn parking_lot_is_kept_without_the_preset_and_reported_if_it_is_lost() {
     let mut lab = with_queues(&["orders", "dead"]);
     lab.settle(&on_call());
-    assert_eq!(lab.settle(&external(&Value::Null)).plan.blocked, []);
+    assert_eq!(lab.settle(&external(&Value::Null)).change_list.blocked, []);
     assert!(lab.world.observed.queues.contains_key(PARKING_LOT));
     lab.world.write(&Write::DeleteQueue(PARKING_LOT.to_owned())).unwrap();
     assert_eq!(lab.diff(&on_call()).missing, [ObjectKey::Queue(PARKING_LOT.to_owned())]);
@@ -73,12 +73,15 @@ fn parking_lot_of_another_pipeline_is_a_conflict_until_it_is_taken_over() {
     other.identity.cluster = "other".to_owned();
     lab.settle(&other);
     lab.inventory.clear();
-    let plan = lab.diff(&on_call()).plan;
-    assert!(plan.steps.is_empty() && plan.blocked[0].why.contains("take-over: \"other/"), "{plan}");
+    let change_list = lab.diff(&on_call()).change_list;
+    assert!(
+        change_list.steps.is_empty() && change_list.blocked[0].why.contains("take-over: \"other/"),
+        "{change_list}"
+    );
 
     let mut successor = on_call();
     successor.identity.previous_owners =
         vec![[other.identity.cluster, other.identity.namespace, other.identity.name]];
     lab.settle(&successor);
-    assert_eq!(lab.diff(&on_call()).plan.blocked, []);
+    assert_eq!(lab.diff(&on_call()).change_list.blocked, []);
 }

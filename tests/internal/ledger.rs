@@ -4,6 +4,7 @@ mod on_kafka {
     use std::collections::BTreeMap;
     use std::ops::Range;
 
+    use redrive_resources::conditions::ReplayReason;
     use redrive_testkit::kafka::{TestRecord, Transaction};
     use rstest::rstest;
     use serde_json::json;
@@ -12,7 +13,6 @@ mod on_kafka {
     use crate::internal_tests::harness::{
         BrokerFixture, DLQ, KafkaFixture, TestReplay, WORK_QUEUE, numbers_of, wait_until,
     };
-    use crate::resources::conditions::ReplayReason;
 
     const LEDGER: &str = "orders-dead.redrive";
     const MINUTE: i64 = 60_000;

@@ -8,6 +8,7 @@ mod framework_messages;
 pub(crate) mod harness;
 #[cfg(feature = "service-tests")]
 mod ledger;
+pub(crate) mod memory_broker;
 #[cfg(feature = "service-tests")]
 mod on_kafka;
 #[cfg(feature = "service-tests")]

@@ -7,23 +7,22 @@ use std::collections::BTreeSet;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use k8s_openapi::api::core::v1::ConfigMap;
-use redrive_replay::dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity};
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::hash;
 use redrive_replay::plan::messages::PlannedMessages;
+use redrive_resources::replay_history::ReplayHistory;
+use redrive_resources::{DlqReplay, RetryPipeline};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
+use redrive_worker::audit::{AuditRecord, stored_records};
+use redrive_worker::plan::settings_hash;
 use rstest::rstest;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-
-use crate::replay_worker::audit::{AuditRecord, stored_records};
-use crate::replay_worker::plan::settings_hash;
-use crate::resources::replay_history::ReplayHistory;
-use crate::resources::{DlqReplay, RetryPipeline};
 
 fn read(commit: &str, folder: &str, file: &str) -> String {
     let path = format!("{}/tests/released/{commit}/{folder}/{file}", env!("CARGO_MANIFEST_DIR"));

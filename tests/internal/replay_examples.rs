@@ -7,13 +7,12 @@ use std::fs;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::CompiledSelection;
 use redrive_replay::settings::ReplayTarget;
+use redrive_resources::{DlqReplay, ReplayPolicy, RetryPipeline, RunName};
 use redrive_topology::spec::Identity;
 use redrive_topology::validate::{Problem, validate};
 use rstest::rstest;
 use serde::Deserialize;
 use serde_json::{Value, json};
-
-use crate::resources::{DlqReplay, ReplayPolicy, RetryPipeline, RunName};
 
 fn documents<T: serde::de::DeserializeOwned>(name: &str) -> Vec<T> {
     let text = fs::read_to_string(format!("examples/{name}.yaml")).unwrap();

@@ -9,8 +9,11 @@ use std::time::Duration;
 
 use expect_test::expect_file;
 use jiff::Timestamp;
-use redrive_replay::dead_letter::rewrite::{Wire, header};
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_dead_letter::rewrite::{Wire, header};
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
+use redrive_dead_letter::time::to_epoch_seconds;
 use redrive_replay::plan::counts::{SelectionCounter, SelectionCounts};
 use redrive_replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
@@ -20,19 +23,15 @@ use redrive_replay::plan::preflight::RequestedRun;
 use redrive_replay::plan::{PlanInput, PlannedReplay};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, Criteria};
-use redrive_replay::settings::{
-    FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
-};
-use redrive_replay::time::to_epoch_seconds;
+use redrive_replay::settings::{KeptReason, ReplayTarget, RunCanary, RunFence, RunGuard, RunPace, RunRamp};
+use redrive_resources::{DlqReplay, ReplayPlan};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 use serde_json::{Value, json};
 
 use super::plans::{findings_of, ready};
-use crate::brokers::interface::Capabilities;
 use crate::cli::plan_with_causes;
-use crate::resources::{DlqReplay, ReplayPlan};
 
 const FENCE: RunFence = RunFence { count: 1_000, time: Timestamp::constant(1_764_460_800, 0) };
 

@@ -18,9 +18,9 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, Management, amqp};
 pub use redrive_testkit::patience::PATIENCE;
 use redrive_testkit::{patience, three_nodes};
 use redrive_topology::model::{ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType};

@@ -15,7 +15,7 @@ use kube::config::{AuthInfo, KubeConfigOptions, Kubeconfig};
 use kube::core::Request;
 use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, Client, Config, Resource};
-use redrive::resources::{DlqReplay, RetryPipeline, crds};
+use redrive_resources::{DlqReplay, RetryPipeline, crds};
 use redrive_testkit::test_cluster;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -33,7 +32,7 @@ pub struct AddressRefused {
 }
 
 /// Opens local ports for brokers whose addresses a client only learns from the cluster.
-pub(crate) trait PortForwarder: std::fmt::Debug + Send + Sync {
+pub trait PortForwarder: std::fmt::Debug + Send + Sync {
     /// The local address that leads to a broker, or `None` to connect directly.
     fn local_address<'a>(
         &'a self,
@@ -49,8 +48,7 @@ pub struct AddressGuard {
     api_servers: Arc<BTreeSet<IpAddr>>,
     /// Host names that resolve to this machine.
     forwarded: Vec<String>,
-    /// The assertion keeps the guard unwind-safe, as it was released.
-    forwarder: Option<Arc<AssertUnwindSafe<Arc<dyn PortForwarder>>>>,
+    forwarder: Option<Arc<dyn PortForwarder>>,
 }
 
 impl AddressGuard {
@@ -70,8 +68,8 @@ impl AddressGuard {
 
     /// Asks `forwarder` before each connection to an advertised broker. TLS still verifies the broker's name.
     #[cfg_attr(not(feature = "kafka"), allow(dead_code))]
-    pub(crate) fn forward_with(&mut self, forwarder: Arc<dyn PortForwarder>) {
-        self.forwarder = Some(Arc::new(AssertUnwindSafe(forwarder)));
+    pub fn forward_with(&mut self, forwarder: Arc<dyn PortForwarder>) {
+        self.forwarder = Some(forwarder);
     }
 
     #[cfg_attr(not(feature = "kafka"), allow(dead_code))]
@@ -255,11 +253,8 @@ mod tests {
     fn refused_address_error_names_the_chart_value() {
         let ip = "127.0.0.1".parse().unwrap();
         let AddressRefused { kind, .. } = guard().check(ip).unwrap_err();
-        let error = crate::brokers::interface::BrokerError::AddressRefused {
-            address: "rabbit:5672".to_owned(),
-            ip,
-            kind,
-        };
+        let error =
+            crate::interface::BrokerError::AddressRefused { address: "rabbit:5672".to_owned(), ip, kind };
         assert!(error.to_string().contains("chart value allowLocalBrokers"), "{error}");
     }
 }

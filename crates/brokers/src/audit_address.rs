@@ -8,15 +8,15 @@ use super::endpoint::BrokerEndpoint;
 use super::interface::RecordStream;
 
 #[derive(Clone, Debug)]
-pub(crate) struct AuditAddress {
-    pub(crate) endpoint: BrokerEndpoint,
+pub struct AuditAddress {
+    pub endpoint: BrokerEndpoint,
     /// The vhost of the stream `redrive.audit`. On a broker without vhosts, the name of the topic or stream.
-    pub(crate) location: String,
+    pub location: String,
 }
 
 impl AuditAddress {
     /// The client connects with its first call.
-    pub(crate) fn to_client(&self, guard: &AddressGuard) -> Arc<dyn RecordStream> {
+    pub fn to_client(&self, guard: &AddressGuard) -> Arc<dyn RecordStream> {
         self.endpoint.audit_stream(&self.location, guard)
     }
 }

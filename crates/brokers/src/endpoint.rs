@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::sqs::format::address::{SqsAddress, SqsAddressError};
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::sqs::format::address::{SqsAddress, SqsAddressError};
 
 use super::address_guard::AddressGuard;
 use super::interface::{Broker, Capabilities, RecordStream};
@@ -20,12 +20,12 @@ use super::sqs::{Sqs, credentials::CredentialSourceError, endpoint::SqsEndpoint}
 
 /// Why a build without the Cargo feature refuses Kafka.
 #[cfg(not(feature = "kafka"))]
-pub(crate) const NO_KAFKA: &str =
+pub const NO_KAFKA: &str =
     "this build of Redrive has no Kafka client: use a release, or build it with --features kafka";
 
 /// Why a Secret yields no endpoint. It names a setting, never its value.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum KafkaSecretError {
+pub enum KafkaSecretError {
     #[cfg(feature = "kafka")]
     #[error(transparent)]
     Setting(#[from] ConfigError),
@@ -35,7 +35,7 @@ pub(crate) enum KafkaSecretError {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SqsEndpointError {
+pub enum SqsEndpointError {
     #[error(transparent)]
     Address(#[from] SqsAddressError),
     #[cfg(feature = "sqs")]
@@ -47,7 +47,7 @@ pub(crate) enum SqsEndpointError {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum BrokerEndpoint {
+pub enum BrokerEndpoint {
     RabbitMq(Arc<Endpoint>),
     #[cfg(feature = "kafka")]
     Kafka {
@@ -63,7 +63,7 @@ pub(crate) enum BrokerEndpoint {
 impl BrokerEndpoint {
     /// From the keys of a Secret for Kafka. `ca` verifies the brokers.
     #[cfg_attr(not(feature = "kafka"), expect(unused_variables))]
-    pub(crate) fn from_kafka_secret(
+    pub fn from_kafka_secret(
         data: &BTreeMap<String, Vec<u8>>,
         ca: Option<&[u8]>,
     ) -> Result<Self, KafkaSecretError> {
@@ -78,7 +78,7 @@ impl BrokerEndpoint {
 
     /// With the rights of this process, so never for a pipeline in the cluster.
     #[cfg_attr(not(feature = "sqs"), expect(unused_variables))]
-    pub(crate) fn from_sqs_address(address: &SqsAddress) -> Result<Self, SqsEndpointError> {
+    pub fn from_sqs_address(address: &SqsAddress) -> Result<Self, SqsEndpointError> {
         #[cfg(not(feature = "sqs"))]
         return Err(SqsEndpointError::NoClient);
         #[cfg(feature = "sqs")]
@@ -87,10 +87,7 @@ impl BrokerEndpoint {
 
     /// From the access keys in a Secret.
     #[cfg_attr(not(feature = "sqs"), expect(unused_variables))]
-    pub(crate) fn from_sqs_secret(
-        region: &str,
-        data: &BTreeMap<String, Vec<u8>>,
-    ) -> Result<Self, SqsEndpointError> {
+    pub fn from_sqs_secret(region: &str, data: &BTreeMap<String, Vec<u8>>) -> Result<Self, SqsEndpointError> {
         #[cfg(not(feature = "sqs"))]
         return Err(SqsEndpointError::NoClient);
         #[cfg(feature = "sqs")]
@@ -99,11 +96,7 @@ impl BrokerEndpoint {
 
     /// Its client refuses a role that does not require `external_id`.
     #[cfg_attr(not(feature = "sqs"), expect(unused_variables))]
-    pub(crate) fn from_sqs_role(
-        region: &str,
-        arn: &str,
-        external_id: &str,
-    ) -> Result<Self, SqsEndpointError> {
+    pub fn from_sqs_role(region: &str, arn: &str, external_id: &str) -> Result<Self, SqsEndpointError> {
         #[cfg(not(feature = "sqs"))]
         return Err(SqsEndpointError::NoClient);
         #[cfg(feature = "sqs")]
@@ -115,7 +108,7 @@ impl BrokerEndpoint {
     }
 
     #[cfg_attr(not(feature = "nats"), expect(unused_variables))]
-    pub(crate) fn from_nats_secret(data: &BTreeMap<String, Vec<u8>>) -> Result<Self, EndpointError> {
+    pub fn from_nats_secret(data: &BTreeMap<String, Vec<u8>>) -> Result<Self, EndpointError> {
         #[cfg(not(feature = "nats"))]
         return Err(EndpointError::invalid(
             "url",
@@ -128,7 +121,7 @@ impl BrokerEndpoint {
 
     /// `None` for another broker.
     #[cfg_attr(not(feature = "kafka"), expect(unused_variables))]
-    pub(crate) fn with_kafka_options(&self, options: KafkaOptions) -> Option<Self> {
+    pub fn with_kafka_options(&self, options: KafkaOptions) -> Option<Self> {
         match self {
             Self::RabbitMq(_) => None,
             #[cfg(feature = "kafka")]
@@ -141,7 +134,7 @@ impl BrokerEndpoint {
     }
 
     /// The IAM role that its Secret names, until [`Self::with_role_access`] is called.
-    pub(crate) fn unbound_role(&self) -> Option<&str> {
+    pub fn unbound_role(&self) -> Option<&str> {
         #[cfg(feature = "kafka")]
         if let Self::Kafka { endpoint, .. } = self {
             return endpoint.unbound_role();
@@ -159,17 +152,17 @@ impl BrokerEndpoint {
     }
 
     /// Assumes the role that its Secret may name.
-    pub(crate) fn with_external_id(self, external_id: &str) -> Self {
+    pub fn with_external_id(self, external_id: &str) -> Self {
         self.with_role_access(RoleAccess::ExternalId(external_id))
     }
 
     /// Only for a user's command: the rights of this process replace the role that its Secret may name.
-    pub(crate) fn with_own_identity(self) -> Self {
+    pub fn with_own_identity(self) -> Self {
         self.with_role_access(RoleAccess::OwnCredentials)
     }
 
     /// The value of a pipeline's `status.brokerAddressHash`.
-    pub(crate) fn address_hash(&self) -> String {
+    pub fn address_hash(&self) -> String {
         match self {
             Self::RabbitMq(endpoint) => endpoint.address_hash(),
             #[cfg(feature = "kafka")]
@@ -182,7 +175,7 @@ impl BrokerEndpoint {
     }
 
     /// Nothing is resolved or connected yet.
-    pub(crate) fn client(&self, guard: AddressGuard) -> Arc<dyn Broker> {
+    pub fn client(&self, guard: AddressGuard) -> Arc<dyn Broker> {
         match self {
             Self::RabbitMq(endpoint) => RabbitMq::client(endpoint.clone(), guard),
             #[cfg(feature = "kafka")]
@@ -195,7 +188,7 @@ impl BrokerEndpoint {
     }
 
     /// The client connects with its first call.
-    pub(crate) fn audit_stream(&self, location: &str, guard: &AddressGuard) -> Arc<dyn RecordStream> {
+    pub fn audit_stream(&self, location: &str, guard: &AddressGuard) -> Arc<dyn RecordStream> {
         match self {
             Self::RabbitMq(endpoint) => {
                 AuditStreamAddress { endpoint: endpoint.clone(), vhost: location.to_owned() }.to_client(guard)
@@ -215,7 +208,7 @@ impl BrokerEndpoint {
         }
     }
 
-    pub(crate) fn capabilities(&self) -> Capabilities {
+    pub fn capabilities(&self) -> Capabilities {
         match self {
             Self::RabbitMq(_) => Capabilities::RABBITMQ,
             #[cfg(feature = "kafka")]
@@ -228,7 +221,7 @@ impl BrokerEndpoint {
     }
 
     /// For code that concerns RabbitMQ's topology or its two listeners.
-    pub(crate) fn rabbitmq(&self) -> Option<&Arc<Endpoint>> {
+    pub fn rabbitmq(&self) -> Option<&Arc<Endpoint>> {
         match self {
             Self::RabbitMq(endpoint) => Some(endpoint),
             #[cfg(feature = "kafka")]
@@ -241,7 +234,7 @@ impl BrokerEndpoint {
     }
 
     /// The value for `--broker`, without credentials.
-    pub(crate) fn base_url(&self) -> String {
+    pub fn base_url(&self) -> String {
         match self {
             Self::RabbitMq(endpoint) => endpoint.base_url(),
             #[cfg(feature = "kafka")]
@@ -254,13 +247,13 @@ impl BrokerEndpoint {
     }
 
     /// [`Self::base_url`] without its scheme.
-    pub(crate) fn address(&self) -> String {
+    pub fn address(&self) -> String {
         let url = self.base_url();
         url.split_once("://").map_or(&*url, |(_, address)| address).to_owned()
     }
 
     /// Equal for endpoints whose clients give the same answers. It reveals no credential.
-    pub(crate) fn fingerprint(&self) -> String {
+    pub fn fingerprint(&self) -> String {
         match self {
             Self::RabbitMq(endpoint) => endpoint.fingerprint(),
             #[cfg(feature = "kafka")]
@@ -273,19 +266,19 @@ impl BrokerEndpoint {
     }
 
     /// Whether a client contacts no host but that of the address.
-    pub(crate) fn has_one_host(&self) -> bool {
+    pub fn has_one_host(&self) -> bool {
         self.rabbitmq().is_some_and(|endpoint| endpoint.has_one_host())
     }
 
     /// False if only the broker knows whose credentials these are.
-    pub(crate) fn names_user(&self) -> bool {
+    pub fn names_user(&self) -> bool {
         match self.capabilities().kind {
             BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => true,
             BrokerKind::Sqs => false,
         }
     }
 
-    pub(crate) fn user(&self) -> String {
+    pub fn user(&self) -> String {
         match self {
             Self::RabbitMq(endpoint) => endpoint.credentials.username.clone(),
             #[cfg(feature = "kafka")]

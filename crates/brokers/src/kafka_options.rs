@@ -5,34 +5,34 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) const MAX_TOPIC_LENGTH: usize = 249;
+pub const MAX_TOPIC_LENGTH: usize = 249;
 
 /// Only the first is required.
 /// The lag keeps compaction from removing an entry whose replacement is newer than the start of a read.
-pub(crate) const LEDGER_CONFIGS: [(&str, &str); 3] =
+pub const LEDGER_CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "3600000"), ("segment.ms", "86400000")];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct KafkaOptions {
+pub struct KafkaOptions {
     /// Hides the dead letters of other groups, and makes this group's lag the depth of a topic that it reads.
-    pub(crate) consumer_group: Option<String>,
+    pub consumer_group: Option<String>,
     /// By default the name of the dead-letter topic, followed by `.redrive`.
-    pub(crate) ledger_topic: Option<String>,
+    pub ledger_topic: Option<String>,
     /// It is never stored, so that a Secret can't name a local file.
     #[serde(skip)]
-    pub(crate) ledger_file: Option<PathBuf>,
+    pub ledger_file: Option<PathBuf>,
     /// The directory in which commands remember the names of ledger topics. It is never stored either.
     #[serde(skip)]
-    pub(crate) ledger_names: Option<PathBuf>,
+    pub ledger_names: Option<PathBuf>,
     /// If it is empty, names and ledgers show which topics have dead letters.
-    pub(crate) dead_letter_topics: BTreeSet<String>,
+    pub dead_letter_topics: BTreeSet<String>,
 }
 
 /// How a process uses the IAM role that a Secret names.
 #[derive(Clone, Copy)]
 #[cfg_attr(not(feature = "kafka"), expect(dead_code))]
-pub(crate) enum RoleAccess<'a> {
+pub enum RoleAccess<'a> {
     /// The operator, its workers and the team console assume the role.
     ExternalId(&'a str),
     /// A command uses the rights of its user instead, whom the role does not trust.

@@ -1,29 +1,30 @@
 //! The brokers: the [`interface`] that replays and commands use, and one implementation for each product.
 
+#![recursion_limit = "256"] // proving that lapin's nested types are `Send` exceeds the default
+
 pub mod address_guard;
-pub(crate) mod audit_address;
+pub mod audit_address;
 #[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
 mod channel;
 #[cfg(any(feature = "kafka", feature = "nats"))]
 mod dial;
-pub(crate) mod endpoint;
+pub mod endpoint;
 pub mod interface;
 #[cfg(feature = "kafka")]
-pub(crate) mod kafka;
-pub(crate) mod kafka_options;
+pub mod kafka;
+pub mod kafka_options;
 #[cfg(any(feature = "kafka", feature = "nats"))]
 mod log_session;
-#[cfg(test)]
-pub(crate) mod memory;
 #[cfg(feature = "nats")]
-pub(crate) mod nats;
-pub(crate) mod nats_url;
+pub mod nats;
+pub mod nats_url;
 mod polled_target;
 pub mod rabbitmq;
 #[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
 mod session_tasks;
 #[cfg(feature = "sqs")]
-pub(crate) mod sqs;
-pub(crate) mod text_file;
+pub mod sqs;
+pub mod term;
+pub mod text_file;
 #[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
 mod unneeded_lock;

@@ -11,25 +11,25 @@ const MAX_SERVERS: usize = 16;
 const ADVICE: &str =
     "write nats://HOST:PORT or tls://HOST:PORT, with commas between servers, and percent-encode a password";
 
-pub(crate) struct NatsUrl {
+pub struct NatsUrl {
     /// If one requires TLS, all do.
-    pub(crate) servers: Vec<BrokerAddress>,
-    pub(crate) login: Option<NatsUrlLogin>,
+    pub servers: Vec<BrokerAddress>,
+    pub login: Option<NatsUrlLogin>,
 }
 
 #[derive(PartialEq)]
-pub(crate) struct NatsUrlLogin {
+pub struct NatsUrlLogin {
     /// Without a password, it is a token.
-    pub(crate) name: String,
-    pub(crate) password: Option<String>,
+    pub name: String,
+    pub password: Option<String>,
 }
 
 impl NatsUrl {
-    pub(crate) fn is_meant(text: &str) -> bool {
+    pub fn is_meant(text: &str) -> bool {
         ["nats://", "tls://"].iter().any(|scheme| text.trim_start().starts_with(scheme))
     }
 
-    pub(crate) fn parse(text: &str) -> Result<Self, EndpointError> {
+    pub fn parse(text: &str) -> Result<Self, EndpointError> {
         let invalid = |problem, advice| EndpointError::Invalid { key: "url", problem, advice };
         let mut url = Self { servers: Vec::new(), login: None };
         for entry in text.split(',') {
@@ -56,7 +56,7 @@ impl NatsUrl {
 }
 
 /// The address of these servers, without a login.
-pub(crate) fn format_nats_url(servers: &[BrokerAddress]) -> String {
+pub fn format_nats_url(servers: &[BrokerAddress]) -> String {
     let scheme = if servers.iter().any(|server| server.tls) { "tls" } else { "nats" };
     format!("{scheme}://{}", format_servers(servers))
 }

@@ -9,7 +9,7 @@ use encoding_rs::{Encoding, UTF_8};
 /// The message continues a sentence that starts with the name of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("is not UTF-8 text: save it as UTF-8, or as UTF-16 with a byte order mark")]
-pub(crate) struct NotText;
+pub struct NotText;
 
 impl From<NotText> for io::Error {
     fn from(error: NotText) -> Self {
@@ -17,12 +17,12 @@ impl From<NotText> for io::Error {
     }
 }
 
-pub(crate) fn read(path: &Path) -> io::Result<String> {
+pub fn read(path: &Path) -> io::Result<String> {
     Ok(decode(&fs::read(path)?)?.into_owned())
 }
 
 /// Decodes by the byte order mark, which is not part of the text. A file without one is UTF-8.
-pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     decode_as(UTF_8, bytes)
 }
 

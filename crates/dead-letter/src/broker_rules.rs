@@ -1,6 +1,8 @@
 //! The rules for dead letters that each broker's format supplies. [`MessageOrigin`] has the plain facts.
 
-use super::origin;
+mod nats_origin;
+
+pub use self::nats_origin::SubjectRoute;
 use crate::framework::{self, FrameworkTable};
 use crate::kafka::record as kafka;
 use crate::message::broker::BrokerKind;
@@ -8,18 +10,18 @@ use crate::message::event::MessageEvent;
 pub use crate::message::missing_target::MissingTarget;
 use crate::message::publishing::{MoveRefusal, Purpose, Wire};
 use crate::message::{HeaderValue, Message, MessageOrigin, Outgoing, Properties, death};
-pub use crate::nats::origin::SubjectRoute;
-use crate::nats::{format as nats, origin as nats_origin};
+use crate::nats::format as nats;
+use crate::origin;
 use crate::sqs::format as sqs;
 pub use crate::sqs::named_target::{NamedTarget, TargetNameError};
 
-pub(super) struct RecordedFailure {
-    pub(super) queue: Option<String>,
-    pub(super) reason: Option<&'static str>,
+pub struct RecordedFailure {
+    pub queue: Option<String>,
+    pub reason: Option<&'static str>,
 }
 
-/// `None` if the broker writes a history of failures into `x-death` instead.
-pub(super) fn recorded_failure(
+/// `None` if the broker writes a timeline of failures into `x-death` instead.
+pub(crate) fn recorded_failure(
     message: &Message,
     frameworks: &FrameworkTable,
     routes: &[SubjectRoute],
@@ -41,7 +43,7 @@ pub(super) fn recorded_failure(
 }
 
 /// Chooses between the time that a consumer has written and the broker's. All are in seconds since 1970.
-pub(super) fn failure_time(
+pub fn failure_time(
     message: &Message,
     in_headers: Option<u64>,
     last_replay: impl Fn() -> Option<u64>,
@@ -58,7 +60,7 @@ pub(super) fn failure_time(
 }
 
 /// Whether the timestamp of a message can be days before its failure.
-pub(super) fn has_only_send_time(message: &Message) -> bool {
+pub(crate) fn has_only_send_time(message: &Message) -> bool {
     match message.origin.broker() {
         BrokerKind::Sqs => sqs::has_only_send_time(message),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => false,
@@ -66,7 +68,7 @@ pub(super) fn has_only_send_time(message: &Message) -> bool {
 }
 
 /// Records the time of a failure, which the broker would replace when the dead letter moves to another queue.
-pub(super) fn keep_failure_time(origin: &MessageOrigin, properties: &mut Properties) {
+pub(crate) fn keep_failure_time(origin: &MessageOrigin, properties: &mut Properties) {
     match origin {
         MessageOrigin::Kafka(record) => kafka::record_arrival(record, properties),
         MessageOrigin::Sqs(metadata) => sqs::keep_failure(metadata, properties),
@@ -104,7 +106,7 @@ pub(crate) fn describe_source(message: &Message, frameworks: &FrameworkTable) ->
 }
 
 /// The queues whose own settings have dead-lettered the message.
-pub(crate) fn dead_lettering_queues(message: &Message) -> Vec<String> {
+pub fn dead_lettering_queues(message: &Message) -> Vec<String> {
     match message.origin.broker() {
         BrokerKind::Sqs => Vec::from_iter(sqs::redrive_source(message)),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => death::queues(message).collect(),
@@ -120,7 +122,7 @@ pub(crate) fn describe_sender(message: &Message) -> Option<String> {
 }
 
 /// When a message first failed, in milliseconds since 1970. Replays and restores don't change it.
-pub(crate) fn first_failure_millis(message: &Message) -> Option<u64> {
+pub fn first_failure_millis(message: &Message) -> Option<u64> {
     let properties = &message.properties;
     let seconds = match &message.origin {
         MessageOrigin::Kafka(record) => return kafka::origin_millis(record, properties),
@@ -151,7 +153,7 @@ pub(crate) fn is_keyed_by_subject(reason: &str) -> bool {
 }
 
 /// Whether a dead letter is known to have the headers, or else the key and the value, of the failed message.
-pub(crate) fn is_faithful_copy(message: &Message) -> bool {
+pub fn is_faithful_copy(message: &Message) -> bool {
     match message.origin.broker() {
         BrokerKind::Kafka => kafka::is_faithful_copy(message),
         BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => false,
@@ -159,7 +161,7 @@ pub(crate) fn is_faithful_copy(message: &Message) -> bool {
 }
 
 /// `None` if keys are matched as the patterns of a topic exchange.
-pub(crate) fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: &[String]) -> Option<bool> {
+pub fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: &[String]) -> Option<bool> {
     match &message.origin {
         // The name of a group can have the wildcards of a pattern.
         MessageOrigin::Sqs(metadata) => Some(keys.iter().any(|group| metadata.group.as_ref() == Some(group))),
@@ -174,7 +176,7 @@ pub(crate) fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: 
 }
 
 /// Keeps the parts of the origin that the publisher and later replays need. The publisher does not know the user's row.
-pub(super) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
+pub(crate) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
     match message.origin.broker() {
         BrokerKind::Kafka => kafka::keep_origin(message, frameworks),
         BrokerKind::Nats => nats_origin::restore_subject(message, frameworks),
@@ -183,7 +185,7 @@ pub(super) fn keep_origin(message: &mut Message, frameworks: &FrameworkTable) {
 }
 
 /// Changes what the broker's format requires of a replayed message.
-pub(super) fn prepare_replay(message: &mut Message) {
+pub fn prepare_replay(message: &mut Message) {
     match message.origin.broker() {
         BrokerKind::RabbitMq | BrokerKind::Kafka => {}
         BrokerKind::Sqs => sqs::prepare_replay(message),
@@ -195,14 +197,14 @@ pub(super) fn prepare_replay(message: &mut Message) {
 }
 
 /// Removes what is left of the record of a failure, after the edit.
-pub(super) fn remove_failure(message: &mut Message, target: &str, with_retries: bool) {
+pub(crate) fn remove_failure(message: &mut Message, target: &str, with_retries: bool) {
     match message.origin.broker() {
         BrokerKind::Kafka => kafka::prepare_replay(message, target, with_retries),
         BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
     }
 }
 
-pub(super) fn adapt_to_target(message: &mut Outgoing) {
+pub(crate) fn adapt_to_target(message: &mut Outgoing) {
     match message.origin.broker() {
         BrokerKind::Sqs => sqs::adapt_to_target(message),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => {}
@@ -210,7 +212,7 @@ pub(super) fn adapt_to_target(message: &mut Outgoing) {
 }
 
 /// Refuses a message that the broker would refuse or change.
-pub(super) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
+pub(crate) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
     match message.origin.broker() {
         BrokerKind::RabbitMq => Ok(()),
         BrokerKind::Kafka => crate::kafka::outgoing::check(message, purpose, wire),
@@ -220,7 +222,7 @@ pub(super) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -
 }
 
 /// How `target` would get another input than at the first attempt.
-pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static str> {
+pub fn replay_warning(message: &Message, target: &str) -> Option<&'static str> {
     match message.origin.broker() {
         BrokerKind::Sqs => crate::sqs::outgoing::replay_warning(message, target),
         BrokerKind::Kafka => kafka::replay_warning(message),
@@ -229,24 +231,20 @@ pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static
     }
 }
 
-/// The history that is not in `x-death`.
-pub(super) fn events(
-    message: &Message,
-    frameworks: &FrameworkTable,
-    has_failure_time: bool,
-) -> Vec<MessageEvent> {
+/// The timeline that is not in `x-death`.
+pub fn events(message: &Message, frameworks: &FrameworkTable, has_failure_time: bool) -> Vec<MessageEvent> {
     match &message.origin {
         MessageOrigin::RabbitMq => Vec::new(),
         MessageOrigin::Kafka(_) => {
             Vec::from_iter(kafka::RecordSource::of(&message.origin, &message.properties).into_event())
         }
         MessageOrigin::Sqs(_) => sqs::events(message, frameworks, has_failure_time),
-        MessageOrigin::Nats(metadata) => crate::nats::history::events(metadata).into(),
+        MessageOrigin::Nats(metadata) => crate::nats::timeline::events(metadata).into(),
     }
 }
 
 /// Whether any broker's writers put error texts into a header of this name.
-pub(super) fn is_error_text(header: &str) -> bool {
+pub fn is_error_text(header: &str) -> bool {
     BrokerKind::ALL.into_iter().any(|broker| match broker {
         BrokerKind::Kafka => framework::is_record_error_text(header),
         BrokerKind::Nats => header == nats::TERM_REASON,
@@ -255,7 +253,7 @@ pub(super) fn is_error_text(header: &str) -> bool {
 }
 
 /// Removes the values that a later header of the same name hides.
-pub(crate) fn remove_earlier_values(origin: &mut MessageOrigin, is_removed: impl Fn(&str) -> bool) {
+pub fn remove_earlier_values(origin: &mut MessageOrigin, is_removed: impl Fn(&str) -> bool) {
     match origin {
         MessageOrigin::Kafka(record) => record.remove_earlier_values(is_removed),
         MessageOrigin::RabbitMq | MessageOrigin::Sqs(_) | MessageOrigin::Nats(_) => {}
@@ -264,7 +262,7 @@ pub(crate) fn remove_earlier_values(origin: &mut MessageOrigin, is_removed: impl
 
 impl BrokerKind {
     /// Whether the error of a dead letter can be from before its last replay.
-    pub(super) fn replays_error_headers(self) -> bool {
+    pub(crate) fn replays_error_headers(self) -> bool {
         match self {
             Self::RabbitMq | Self::Kafka | Self::Sqs => true,
             Self::Nats => false,
@@ -295,7 +293,7 @@ impl BrokerKind {
     }
 
     /// Whether a list in the place of a stack trace has its frames, as Lambda's runtimes write them.
-    pub(super) fn has_frame_lists(self) -> bool {
+    pub(crate) fn has_frame_lists(self) -> bool {
         match self {
             Self::Sqs => true,
             Self::RabbitMq | Self::Kafka | Self::Nats => false,
@@ -303,7 +301,7 @@ impl BrokerKind {
     }
 
     /// Why no header can have this name.
-    pub(crate) fn refuse_header_name(self, name: &str) -> Option<String> {
+    pub fn refuse_header_name(self, name: &str) -> Option<String> {
         match self {
             Self::Sqs => crate::sqs::outgoing::refuse_attribute_name(name).map(|why| why.to_string()),
             Self::RabbitMq | Self::Kafka | Self::Nats => None,

@@ -1,12 +1,7 @@
 //! What differs between brokers for their users: what a broker can do, and the words of its manual.
 
-use crate::kafka::words as kafka;
-
 use crate::message::broker::BrokerKind;
-use crate::nats::words as nats;
-use crate::rabbitmq::words as rabbitmq;
-use crate::sqs::words as sqs;
-use crate::words::{BrokerSentences, BrokerWords};
+use crate::words::{BrokerSentences, BrokerWords, kafka, nats, rabbitmq, sqs};
 
 /// Code above the interface of the brokers asks for these, or matches on `kind`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

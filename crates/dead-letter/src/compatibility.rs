@@ -2,15 +2,14 @@
 
 use jiff::Timestamp;
 
-use crate::dead_letter::broker_rules::{keep_origin, prepare_replay};
-use crate::dead_letter::envelope;
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
+use crate::broker_rules::{keep_origin, prepare_replay};
+use crate::envelope;
+use crate::failure::{Failure, FailureContext};
 use crate::framework::table::MASSTRANSIT_ENVELOPE;
 use crate::framework::{self, FieldLocation, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json};
-
 use crate::message::{HeaderValue, Message, Properties};
 use crate::payload::{Payload, remove_custom_wrappers};
+use crate::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
 use crate::time::to_epoch_seconds;
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
@@ -86,12 +85,12 @@ pub struct CompatibilityRules {
 }
 
 /// Whether RabbitMQ has marked the body as AMQP 1.0. It does not mark a body of data sections.
-pub(crate) fn is_amqp10(properties: &Properties) -> bool {
+pub fn is_amqp10(properties: &Properties) -> bool {
     properties.kind.as_deref() == Some("amqp-1.0")
 }
 
 /// Finds the traces of a conversion that RabbitMQ's `mc_amqpl.erl` does not reverse.
-pub(crate) fn check_amqp10(Message { origin, properties, .. }: &Message) -> Option<IncompatibleFormat> {
+pub fn check_amqp10(Message { origin, properties, .. }: &Message) -> Option<IncompatibleFormat> {
     let ids = [("x-message-id", &properties.message_id), ("x-correlation-id", &properties.correlation_id)];
     let has_moved_id = ids.into_iter().any(|(name, id)| match properties.header(name) {
         Some(HeaderValue::Bytes(_)) => id.is_none(),
@@ -109,16 +108,16 @@ pub(crate) fn check_amqp10(Message { origin, properties, .. }: &Message) -> Opti
     (changes && origin.is_rabbitmq()).then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
 }
 
-/// Prepares one message. The counters of built-in rows in headers are left to [`crate::dead_letter::rewrite`].
-pub(crate) struct ConsumerPreparation<'a> {
-    pub(crate) context: FailureContext<'a>,
-    pub(crate) keep_expiration: bool,
-    pub(crate) now: Timestamp,
+/// Prepares one message. The counters of built-in rows in headers are left to [`crate::rewrite`].
+pub struct ConsumerPreparation<'a> {
+    pub context: FailureContext<'a>,
+    pub keep_expiration: bool,
+    pub now: Timestamp,
 }
 
 impl ConsumerPreparation<'_> {
     /// Applies every possible change, and returns the first incompatibility.
-    pub(crate) fn prepare(&self, message: &mut Message) -> Option<IncompatibleFormat> {
+    pub fn prepare(&self, message: &mut Message) -> Option<IncompatibleFormat> {
         let frameworks = self.context.frameworks;
         keep_origin(message, frameworks);
         frameworks.reset_custom_counter(message);

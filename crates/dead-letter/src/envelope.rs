@@ -2,19 +2,19 @@
 
 use serde_json::Value;
 
-use crate::dead_letter::pipeline_queues::OWN_HEADERS;
-use crate::dead_letter::rewrite::STRIPPED;
 use crate::framework::{self, EnvelopeFormat, FrameworkFormat, SNEAKERS_INFO, json};
 use crate::message::body::base64_text;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::pipeline_queues::OWN_HEADERS;
+use crate::rewrite::STRIPPED;
 
 /// The message in an envelope.
-pub(crate) struct EnvelopeContent {
-    pub(crate) properties: Properties,
+pub struct EnvelopeContent {
+    pub properties: Properties,
     /// `None` if the envelope's body is the message's.
-    pub(crate) body: Option<Vec<u8>>,
+    pub body: Option<Vec<u8>>,
     /// False if the envelope does not determine the encoding of the body or the type of a header.
-    pub(crate) is_exact: bool,
+    pub is_exact: bool,
 }
 
 pub(crate) fn format_of(message: &Message) -> Option<&'static FrameworkFormat> {
@@ -22,7 +22,7 @@ pub(crate) fn format_of(message: &Message) -> Option<&'static FrameworkFormat> {
 }
 
 /// `None` if the message is not an envelope, or the envelope is incomplete.
-pub(crate) fn open(message: &Message) -> Option<EnvelopeContent> {
+pub fn open(message: &Message) -> Option<EnvelopeContent> {
     let in_body = |name: &str| json::read(&message.body, name);
     let (recorded, body) = match format_of(message)?.envelope? {
         EnvelopeFormat::EasyNetQ => {
@@ -49,7 +49,7 @@ pub(crate) fn open(message: &Message) -> Option<EnvelopeContent> {
 }
 
 /// Copies the headers of an earlier replay from the message to its envelope, where limits and schedules read them.
-pub(crate) fn expose_replay_headers(message: &mut Message) {
+pub fn expose_replay_headers(message: &mut Message) {
     let inner = open(message).and_then(|content| content.properties.headers).unwrap_or_default();
     for (name, value) in inner.into_iter().filter(|(name, _)| name.starts_with(OWN_HEADERS)) {
         message.properties.headers.get_or_insert_default().entry(name).or_insert(value);

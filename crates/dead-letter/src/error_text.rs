@@ -3,12 +3,12 @@
 
 use std::borrow::Cow;
 
-use crate::dead_letter::broker_rules;
-use crate::dead_letter::error_type::is_single_word;
-use crate::dead_letter::stack_trace::{reported_exception, without_frames};
+use crate::broker_rules;
+use crate::error_type::is_single_word;
 use crate::framework::{self, FRAMEWORKS, FieldLocation, FrameworkColumn, FrameworkTable};
 use crate::message::header_types::read_list;
 use crate::message::{HeaderValue, Message, truncate};
+use crate::stack_trace::{reported_exception, without_frames};
 
 /// The longest error message that is read, in characters.
 const MAX_CHARACTERS: usize = 1_000;

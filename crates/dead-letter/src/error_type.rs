@@ -1,8 +1,8 @@
 //! The error type of a failed message, as its consumer or a client framework has recorded it.
 
-use crate::dead_letter::stack_trace::reported_exception;
 use crate::framework::{self, FieldLocation, FrameworkColumn, FrameworkTable};
 use crate::message::Message;
+use crate::stack_trace::reported_exception;
 
 /// The header in which consumers report it.
 pub const HEADER: &str = "x-error-type";

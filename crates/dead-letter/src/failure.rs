@@ -5,12 +5,12 @@ use std::cell::LazyCell;
 
 use super::broker_rules;
 use super::broker_rules::RecordedFailure;
-use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use crate::dead_letter::rewrite::{header, replays};
-use crate::dead_letter::{inherited, origin};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
 use crate::message::death::{self, Death, Deaths};
 use crate::message::{HeaderValue, Message, to_seconds};
+use crate::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use crate::rewrite::{header, replays};
+use crate::{inherited, origin};
 
 const EXPIRED: &str = "expired";
 
@@ -188,7 +188,7 @@ impl<'a> FailureContext<'a> {
     }
 
     /// The time of the first failure, if a replay would otherwise lose it.
-    pub(crate) fn first_failure_to_keep(self, message: &Message) -> Option<u64> {
+    pub fn first_failure_to_keep(self, message: &Message) -> Option<u64> {
         let first = self.first_failure(message, self.frameworks.recorded_time(message)?);
         (origin_time(message) != Some(first)).then_some(first)
     }
@@ -254,7 +254,7 @@ impl FrameworkTable {
     }
 
     /// Whether [`Self::failure_time`] is only the time at which the failed message may have been published.
-    pub(crate) fn has_only_publish_time(&self, message: &Message) -> bool {
+    pub fn has_only_publish_time(&self, message: &Message) -> bool {
         // Only a known writer is known to give a record a new timestamp.
         let is_assumed = message.origin.is_record()
             && framework::formats(message).all(|row| row.record.is_none())
@@ -319,7 +319,7 @@ fn last_entry(deaths: &Deaths) -> Option<&Death> {
 
 /// The routing key with which a message has first reached its work queue. That is the key of its origin, unless a
 /// delay queue of the application has dead-lettered it first.
-pub(crate) fn delivery_key(message: &Message, queues: &PipelineQueues) -> Option<String> {
+pub fn delivery_key(message: &Message, queues: &PipelineQueues) -> Option<String> {
     let is_own = |death: &Death| death.queue.as_deref().is_none_or(|queue| queues.contains(queue));
     let Some(delay) = origin::first_death(message).filter(|first| is_expiry(first) && !is_own(first)) else {
         return origin::origin(message).map(|origin| origin.routing_key);
@@ -344,7 +344,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::dead_letter::vhost_routes::VhostRoutes;
+    use crate::vhost_routes::VhostRoutes;
 
     #[rstest]
     #[case::delay("wait:expired orders:rejected", "orders")]

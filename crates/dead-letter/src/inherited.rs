@@ -15,7 +15,7 @@ fn is_recorded_elsewhere(queue: &str, message: &Message, routes: Option<&VhostRo
 }
 
 /// Whether the consumer of another queue has published the dead letter after this death.
-pub(super) fn is_inherited(death: &Death, message: &Message, routes: Option<&VhostRoutes>) -> bool {
+pub(crate) fn is_inherited(death: &Death, message: &Message, routes: Option<&VhostRoutes>) -> bool {
     let Some(queue) = death.queue.as_deref().filter(|queue| is_recorded_elsewhere(queue, message, routes))
     else {
         return false;
@@ -25,7 +25,7 @@ pub(super) fn is_inherited(death: &Death, message: &Message, routes: Option<&Vho
 }
 
 /// Whether neither a time, a replay nor the route shows which came last. Any consumer can use the default exchange.
-pub(super) fn is_undecided(queue: &str, message: &Message, routes: Option<&VhostRoutes>) -> bool {
+pub(crate) fn is_undecided(queue: &str, message: &Message, routes: Option<&VhostRoutes>) -> bool {
     routes.is_some()
         && super::origin::arrival(message).0.is_empty()
         && message.properties.header(header::AT).is_none()
@@ -34,14 +34,14 @@ pub(super) fn is_undecided(queue: &str, message: &Message, routes: Option<&Vhost
 }
 
 /// `None` if a time is missing, or both are in the same second.
-pub(super) fn is_written_after_death(message: &Message) -> Option<bool> {
+pub(crate) fn is_written_after_death(message: &Message) -> Option<bool> {
     let written = framework::failure_times(message).max()?;
     death::last_time(message).filter(|died| *died != written).map(|died| written > died)
 }
 
 /// Whether one framework names this queue, and another an origin that does not lead to it. A replay removes the name,
 /// so after a replay the name is the newer of the two.
-pub(super) fn is_contradicted(queue: &str, message: &Message, routes: Option<&VhostRoutes>) -> bool {
+pub(crate) fn is_contradicted(queue: &str, message: &Message, routes: Option<&VhostRoutes>) -> bool {
     message.properties.header(header::AT).is_none()
         && framework::formats_with(message, |row| row.origin.is_some() && row.work_queue.is_empty())
             .next()
@@ -54,9 +54,9 @@ mod tests {
     use rstest::rstest;
 
     use crate::cause::Cause;
-    use crate::dead_letter::failure::FailureContext;
-    use crate::dead_letter::pipeline_queues::PipelineQueues;
+    use crate::failure::FailureContext;
     use crate::message::{HeaderTable, HeaderValue, Message};
+    use crate::pipeline_queues::PipelineQueues;
 
     #[rstest]
     #[case("1700000060", "bills", "Declined")]

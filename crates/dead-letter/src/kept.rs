@@ -33,7 +33,7 @@ impl KeptFor {
             .ok()
     }
 
-    pub(crate) fn write(&self, properties: &mut Properties) {
+    pub fn write(&self, properties: &mut Properties) {
         let json = serde_json::to_string(self).unwrap_or_default();
         properties.headers.get_or_insert_default().insert(KEPT_FOR.to_owned(), json.as_str().into());
     }

@@ -92,7 +92,7 @@ fn by_redrive(message: &Message) -> Option<Origin> {
 }
 
 /// The first death, unless it was in a delay queue to which a consumer has published a copy by that queue's name.
-pub(crate) fn first_failure(message: &Message) -> Option<Death> {
+pub fn first_failure(message: &Message) -> Option<Death> {
     let is_expiry = |death: &Death| death.reason.as_deref() == Some("expired");
     let first = death::first(message)?;
     if !is_expiry(&first) || first.routing_keys.first() != first.queue.as_ref() {
@@ -119,7 +119,7 @@ fn by_broker(message: &Message) -> Option<Origin> {
 }
 
 /// The exchange and the routing key with which the failed consumer has received the message.
-pub(crate) fn by_framework(message: &Message) -> Option<Origin> {
+pub fn by_framework(message: &Message) -> Option<Origin> {
     let recorded = framework::formats_with(message, |row| row.origin.is_some()).filter_map(|row| {
         let (witness, exchange, key) = row.origin?;
         let routing_key = key.map_or(Some(String::new()), |key| key.read_text(message))?;

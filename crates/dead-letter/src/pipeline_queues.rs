@@ -7,11 +7,11 @@ use redrive_topology::pipeline::Pipeline;
 use redrive_topology::routes::roles::QueueRoutes;
 use redrive_topology::routes::unroutable::CurrentRoute;
 
-use crate::dead_letter::broker_rules::SubjectRoute;
-use crate::dead_letter::origin;
-use crate::dead_letter::rewrite::header;
-use crate::dead_letter::vhost_routes::VhostRoutes;
+use crate::broker_rules::SubjectRoute;
 use crate::message::{HeaderValue, Message};
+use crate::origin;
+use crate::rewrite::header;
+use crate::vhost_routes::VhostRoutes;
 
 /// The prefix of all headers that a replay writes.
 pub const OWN_HEADERS: &str = "x-redrive-";
@@ -65,7 +65,7 @@ impl PipelineQueues {
         self.routes.as_ref().map(|routes| routes.of_queue().clone()).unwrap_or_default()
     }
 
-    pub(super) fn subject_routes(&self) -> &[SubjectRoute] {
+    pub(crate) fn subject_routes(&self) -> &[SubjectRoute] {
         self.routes.as_ref().map_or(&[], |routes| &routes.by_subject)
     }
 
@@ -74,16 +74,16 @@ impl PipelineQueues {
         self.routes.as_ref()?.collected_route(message)
     }
 
-    pub(crate) fn is_work_queue(&self, queue: &str) -> bool {
+    pub fn is_work_queue(&self, queue: &str) -> bool {
         self.work_queue.as_deref().is_some_and(|own| own == queue || Some(own) == replaced_queue(queue))
     }
 
-    pub(crate) fn is_retry_queue(&self, queue: &str) -> bool {
+    pub fn is_retry_queue(&self, queue: &str) -> bool {
         let mut suffixes = self.retry_queues.iter().filter_map(|name| queue.strip_prefix(name.as_str()));
         suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with('.'))
     }
 
-    pub(crate) fn contains(&self, queue: &str) -> bool {
+    pub fn contains(&self, queue: &str) -> bool {
         self.work_queue.is_none() || self.is_work_queue(queue) || self.is_retry_queue(queue)
     }
 

@@ -5,10 +5,10 @@
 //! set itself.
 
 use super::broker_rules::keep_failure_time;
-use crate::dead_letter::origin::arrival;
-use crate::dead_letter::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
-use crate::dead_letter::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
 use crate::message::{HeaderValue, Message, Properties};
+use crate::origin::arrival;
+use crate::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
+use crate::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
 
 /// The properties with which the message is published again.
 #[must_use]

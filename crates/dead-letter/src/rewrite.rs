@@ -7,10 +7,8 @@
 
 use jiff::Timestamp;
 
-use crate::dead_letter::broker_rules;
-use crate::dead_letter::origin::{arrival, first_failure, header as origin};
+use crate::broker_rules;
 use crate::framework::{self, FieldLocation};
-
 use crate::message::death::Death;
 use crate::message::header_types::{HeaderTypes, TypedHeader, read_integer};
 use crate::message::id::replay_id;
@@ -18,7 +16,8 @@ use crate::message::publishing::MoveRefusal;
 pub use crate::message::publishing::{PublishAddress, Purpose, Unmovable, Wire};
 pub use crate::message::replay_header as header;
 use crate::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
-use crate::settings::{FailureHandling, Rewriting};
+use crate::origin::{arrival, first_failure, header as origin};
+use crate::rewriting::{FailureHandling, Rewriting};
 use crate::time::to_epoch_millis;
 
 /// The replay that has last moved a message, as `namespace/name`.
@@ -88,7 +87,7 @@ pub fn replays(message: &Message) -> u64 {
 }
 
 /// How many of a message's replays were tests.
-pub(crate) fn test_count(properties: &Properties) -> u64 {
+pub fn test_count(properties: &Properties) -> u64 {
     properties.header(header::TESTS).and_then(read_integer).unwrap_or_default()
 }
 
@@ -123,7 +122,7 @@ pub fn rewrite(
 }
 
 /// What a replay records of a dead letter as it was read.
-pub(crate) struct DeadLetterIdentity {
+pub struct DeadLetterIdentity {
     id: String,
     first: Option<Death>,
     /// In seconds since 1970. Set if the origin headers don't have that time.
@@ -133,7 +132,7 @@ pub(crate) struct DeadLetterIdentity {
 
 impl DeadLetterIdentity {
     /// The message's framework can restrict the `requested` header types.
-    pub(crate) fn of(message: &Message, id: String, requested: HeaderTypes) -> Self {
+    pub fn of(message: &Message, id: String, requested: HeaderTypes) -> Self {
         let header_types = match requested {
             HeaderTypes::Any => framework::accepted_header_types(message),
             HeaderTypes::Strings => requested,
@@ -141,13 +140,13 @@ impl DeadLetterIdentity {
         Self { id, first: first_failure(message), first_failure: None, header_types }
     }
 
-    pub(crate) fn with_first_failure(self, first_failure: Option<u64>) -> Self {
+    pub fn with_first_failure(self, first_failure: Option<u64>) -> Self {
         Self { first_failure, ..self }
     }
 }
 
 /// As [`rewrite`], for a message that was edited since it was read.
-pub(crate) fn rewrite_edited(
+pub fn rewrite_edited(
     mut message: Message,
     DeadLetterIdentity { id, first, first_failure, header_types }: DeadLetterIdentity,
     to: PublishAddress<'_>,

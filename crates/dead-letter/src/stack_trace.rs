@@ -64,7 +64,7 @@ fn is_class_name(name: &str) -> bool {
 }
 
 /// The text before the first stack frame.
-pub(crate) fn without_frames(text: &str) -> &str {
+pub fn without_frames(text: &str) -> &str {
     let is_frame = |line: &str| {
         let frame = line.trim_start_matches([' ', '\t']);
         frame.len() < line.len()

@@ -5,7 +5,7 @@ use crate::framework::FrameworkTable;
 use crate::message::event::MessageEvent;
 use crate::message::{Message, death};
 
-/// The history of a message. For repeated deaths with the same queue and reason, the broker records only the first
+/// The timeline of a message. For repeated deaths with the same queue and reason, the broker records only the first
 /// time.
 pub fn events(message: &Message, frameworks: &FrameworkTable) -> Vec<MessageEvent> {
     let time = |name| message.properties.header(name)?.as_time();

@@ -80,11 +80,11 @@ fn parse_delay(text: &str) -> Option<Duration> {
 }
 
 /// Whether a record of the `earlier` topic can fail in `topic`.
-pub(crate) fn leads_to(earlier: &str, topic: &str) -> bool {
+pub fn leads_to(earlier: &str, topic: &str) -> bool {
     earlier == topic || retry_delay(earlier, topic).is_some()
 }
 
-pub(crate) fn is_retry_name(topic: &str) -> bool {
+pub fn is_retry_name(topic: &str) -> bool {
     splits(topic).any(|(stem, _)| retry_delay(stem, topic).is_some())
 }
 

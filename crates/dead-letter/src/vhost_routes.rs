@@ -12,11 +12,11 @@ use redrive_topology::routes::roles::{QueueRoutes, VhostRoles};
 use redrive_topology::routes::unroutable::{CurrentRoute, PublishedMessage};
 use redrive_topology::routes::{DeadLetterRoute, QueueClients, follow};
 
-use crate::dead_letter::broker_rules::SubjectRoute;
-use crate::dead_letter::origin;
+use crate::broker_rules::SubjectRoute;
 use crate::framework::{self, FAILURE_STAMP};
 use crate::message::death::{self, Death};
 use crate::message::{HeaderValue, Message};
+use crate::origin;
 
 /// The maximum number of routes whose queues are cached.
 const MAX_REMEMBERED: usize = 1_000;
@@ -38,7 +38,7 @@ pub struct VhostRoutes {
     clients: QueueClients,
     /// Computed on demand, because surveys and workers only attribute messages.
     of_queue: OnceLock<QueueRoutes>,
-    pub(super) by_subject: Vec<SubjectRoute>,
+    pub by_subject: Vec<SubjectRoute>,
 }
 
 impl VhostRoutes {
@@ -83,14 +83,14 @@ impl VhostRoutes {
     }
 
     /// Whether the origin that a framework has recorded leads only to other queues.
-    pub(super) fn origin_excludes(&self, queue: &str, message: &Message) -> bool {
+    pub(crate) fn origin_excludes(&self, queue: &str, message: &Message) -> bool {
         let reached = origin::by_framework(message)
             .and_then(|origin| self.work_queues_behind(&origin.exchange, &origin.routing_key));
         reached.is_some_and(|queues| !queues.contains(queue))
     }
 
     /// Whether a message has reached its queue on another route than the dead-letter route of `queue`.
-    pub(super) fn has_arrived_otherwise(&self, queue: &str, message: &Message) -> bool {
+    pub(crate) fn has_arrived_otherwise(&self, queue: &str, message: &Message) -> bool {
         let (exchange, key) = origin::arrival(message);
         self.dead_letter_routes.get(queue).is_some_and(|(own_exchange, own_key)| {
             own_exchange != exchange || own_key.as_ref().is_some_and(|own| own != key)
@@ -105,12 +105,12 @@ impl VhostRoutes {
         Self { clients, ..self }
     }
 
-    pub(crate) fn of_queue(&self) -> &QueueRoutes {
+    pub fn of_queue(&self) -> &QueueRoutes {
         self.of_queue
             .get_or_init(|| VhostRoles::new(&self.observed, &self.policies, &self.clients).of(&self.dlq))
     }
 
-    pub(crate) fn collected_route(&self, message: &Message) -> Option<CurrentRoute> {
+    pub fn collected_route(&self, message: &Message) -> Option<CurrentRoute> {
         let (exchange, key) = origin::arrival(message);
         if self.may_have_failed(message, exchange) {
             return None;

@@ -1,5 +1,10 @@
 //! The words in which the manuals of brokers differ. A sentence for several brokers takes them as arguments.
 
+pub(crate) mod kafka;
+pub mod nats;
+pub(crate) mod rabbitmq;
+pub(crate) mod sqs;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BrokerWords {
     pub product: &'static str,

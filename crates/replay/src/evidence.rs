@@ -16,11 +16,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use crate::results::progress::{
     ConsumerProgress, EvidenceGrade, FailureTime, FinishedMessages, Outlook, ProgressSample, QueueOrder,
 };
-use crate::time::TimestampExt;
 
 /// The time without evidence after which a run may move as many messages again. With the read that follows, that
 /// happens at least every two minutes.

@@ -1,28 +1,30 @@
 //! Fuzz targets for the errors that consumers record, and for the files that users write.
 
-use crate::cause::{self, Cause, CauseVariant};
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::kept::KeptFor;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::secrets::mask_secrets;
-use crate::dead_letter::stack_trace;
-use crate::edit::JsonPatch;
-use crate::framework::FrameworkTable;
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::edit::JsonPatch;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::kafka::delayed_retries::DelayedRetryTopics;
+use redrive_dead_letter::kafka::record::{NewRecord, Record, RecordHeader, RecordOrigin, RecordSource};
+use redrive_dead_letter::kept::KeptFor;
+use redrive_dead_letter::message::body::{BodyFormat, DecodedBody, MAX_DECODED_BYTES, text};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{Message, Properties};
+use redrive_dead_letter::nats::format::{
+    Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage, SubjectMapping,
+};
+use redrive_dead_letter::payload::{Payload, remove_custom_wrappers};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::secrets::mask_secrets;
+use redrive_dead_letter::sqs::format as sqs;
+use redrive_dead_letter::sqs::format::{
+    Arn, AttributeValue, MessageAttribute, NewMessage, ReceivedMessage, SendTarget,
+};
+use redrive_dead_letter::{cause, stack_trace};
+
 use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::inspection::search::{SearchableText, TextSearch};
 use crate::inspection::story::{CopyPlace, MessageCopy};
-use crate::kafka::delayed_retries::DelayedRetryTopics;
-use crate::kafka::record::{NewRecord, Record, RecordHeader, RecordOrigin, RecordSource};
-use crate::message::body::{BodyFormat, DecodedBody, MAX_DECODED_BYTES, text};
-use crate::message::fingerprint::Fingerprint;
-use crate::message::{Message, Properties};
-use crate::nats::format::{
-    Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage, SubjectMapping,
-};
-use crate::payload::{Payload, remove_custom_wrappers};
-use crate::sqs::format::{
-    self as sqs, Arn, AttributeValue, MessageAttribute, NewMessage, ReceivedMessage, SendTarget,
-};
 
 const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
 

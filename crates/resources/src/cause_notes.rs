@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Time, schema};
 
-pub(crate) const MAX_NOTES: usize = 50;
+pub const MAX_NOTES: usize = 50;
 /// The maximum lengths of a note's fields, in characters.
-pub(crate) const MAX_NOTE_TEXT: usize = 2_000;
-pub(crate) const MAX_NOTE_OWNER: usize = 100;
-pub(crate) const MAX_NOTE_SUMMARY: usize = 160;
+pub const MAX_NOTE_TEXT: usize = 2_000;
+pub const MAX_NOTE_OWNER: usize = 100;
+pub const MAX_NOTE_SUMMARY: usize = 160;
 
 /// The notes on the causes of the pipeline that has the same name.
 #[derive(CustomResource, Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -26,7 +26,7 @@ pub(crate) const MAX_NOTE_SUMMARY: usize = 160;
     doc = "The notes and owners of the causes of one pipeline's dead letters. The console writes it."
 )]
 #[schemars(transform = schema::spec)]
-pub(crate) struct CauseNoteSetSpec {
+pub struct CauseNoteSetSpec {
     /// At most 50 notes, one for each cause or variant.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
@@ -38,7 +38,7 @@ pub(crate) struct CauseNoteSetSpec {
 
 /// The note and the owner of one cause.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct CauseNote {
+pub struct CauseNote {
     /// The id of the cause or variant, as `redrive inspect` shows it.
     #[schemars(length(max = 17), pattern("^[b-df-hj-np-tv-xz]{10}(-[b-df-hj-np-tv-xz]{6})?$"))]
     pub cause: String,

@@ -282,7 +282,7 @@ impl<'de> Deserialize<'de> for ReplayReason {
 pub const MAX_MESSAGE: usize = 1_024;
 
 /// Replaces a condition; its transition time moves only with its status.
-pub(crate) fn put(
+pub fn put(
     conditions: &mut Vec<Condition>,
     type_: &str,
     status: &str,
@@ -307,13 +307,13 @@ pub(crate) fn put(
 }
 
 /// The time in whole seconds, as Kubernetes keeps it.
-pub(crate) fn now() -> Time {
+pub fn now() -> Time {
     let now = Timestamp::now();
     Time(Timestamp::from_second(now.as_second()).unwrap_or(now))
 }
 
 /// Truncates a string to `MAX_MESSAGE` bytes, with an ellipsis if it was longer.
-pub(crate) fn shortened(text: impl Into<String>) -> String {
+pub fn shortened(text: impl Into<String>) -> String {
     let text = text.into();
     if text.len() <= MAX_MESSAGE {
         return text;
@@ -322,7 +322,7 @@ pub(crate) fn shortened(text: impl Into<String>) -> String {
 }
 
 /// Truncates a string to at most `most` bytes, at a character boundary.
-pub(crate) fn cut(text: &str, most: usize) -> String {
+pub fn cut(text: &str, most: usize) -> String {
     text[..text.floor_char_boundary(most)].to_owned()
 }
 

@@ -9,7 +9,7 @@ use super::{DlqReplay, RetryPipeline};
 
 /// The first line of each generated file.
 const HEADER: &str =
-    "# Generated from the types in src/resources: UPDATE_CRDS=1 cargo test --test fast crds::\n";
+    "# Generated from the types in crates/resources/src: UPDATE_CRDS=1 cargo test --test fast crds::\n";
 
 /// The definitions of all kinds.
 pub fn all() -> Vec<CustomResourceDefinition> {
@@ -17,7 +17,7 @@ pub fn all() -> Vec<CustomResourceDefinition> {
 }
 
 /// The definitions that the operator needs.
-pub(crate) fn required() -> Vec<CustomResourceDefinition> {
+pub fn required() -> Vec<CustomResourceDefinition> {
     vec![DlqReplay::crd(), RetryPipeline::crd()]
 }
 

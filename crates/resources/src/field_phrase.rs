@@ -4,7 +4,7 @@
 use std::fmt;
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum FieldPhrase {
+pub enum FieldPhrase {
     Suspended,
     Cancelled,
     PlanShows,

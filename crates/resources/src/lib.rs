@@ -1,6 +1,6 @@
 //! The resources `RetryPipeline`, `DlqReplay` and `CauseNoteSet`, group `redrive.dev`, version `v1alpha1`.
 //!
-//! This module has the types behind the manifests, their schema with the rules that the API server checks at admission,
+//! This crate has the types behind the manifests, their schema with the rules that the API server checks at admission,
 //! their printer columns, and the condition types and reasons.
 //!
 //! Guarantees: every string, list and map that a user writes is bounded; no schema default exists, so that the API
@@ -9,20 +9,20 @@
 //! It uses no client. The controller performs the checks that need the broker or expanded templates.
 
 pub mod annotations;
-pub(crate) mod cause_notes;
+pub mod cause_notes;
 pub mod conditions;
 pub mod crds;
 mod death_reason;
 mod dlq_replay;
 pub mod duration;
-pub(crate) mod field_phrase;
+pub mod field_phrase;
 mod json_object;
 mod listed_targets;
 mod operation;
 mod pace;
-pub(crate) mod replay_history;
+pub mod replay_history;
 mod retry_pipeline;
-pub(crate) mod rules;
+pub mod rules;
 mod schema;
 mod selection;
 mod stored;
@@ -36,7 +36,7 @@ pub use k8s_openapi::ByteString;
 pub use operation::ReplayOperation;
 pub use pace::*;
 pub use retry_pipeline::*;
-pub(crate) use schema::union_rule;
+pub use schema::union_rule;
 pub use selection::{MAX_SELECTED_FINGERPRINTS, OutdatedRecords, Selection};
 
 /// The API group of all resources.

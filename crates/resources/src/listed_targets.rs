@@ -4,7 +4,7 @@ use super::{ReplayTo, RetryPipelineSpec};
 
 impl RetryPipelineSpec {
     /// A role can reach more queues and functions than its pipeline needs, and senders can forge a message's target.
-    pub(crate) fn why_unlisted_target(&self, to: &ReplayTo) -> Option<String> {
+    pub fn why_unlisted_target(&self, to: &ReplayTo) -> Option<String> {
         let listed = self.broker.replay_targets()?;
         let ReplayTo::Queue(queue) = to else { return None };
         let name = &queue.name;

@@ -1,6 +1,6 @@
 //! What a `DlqReplay` does with its messages, and the words for it.
 
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ pub enum ReplayOperation {
 
 impl ReplayOperation {
     /// The name in the API.
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Replay => "Replay",
             Self::SetAside => "SetAside",
@@ -27,7 +27,7 @@ impl ReplayOperation {
     }
 
     /// As in "the discard has ended".
-    pub(crate) const fn noun(self) -> &'static str {
+    pub const fn noun(self) -> &'static str {
         match self {
             Self::Replay => "replay",
             Self::SetAside => "set-aside",
@@ -36,7 +36,7 @@ impl ReplayOperation {
     }
 
     /// As in "delete 5 messages".
-    pub(crate) const fn verb(self, words: BrokerWords) -> &'static str {
+    pub const fn verb(self, words: BrokerWords) -> &'static str {
         match self {
             Self::Replay => "replay",
             Self::SetAside => "set aside",
@@ -45,7 +45,7 @@ impl ReplayOperation {
     }
 
     /// As in "5 messages were deleted". Scripts rely on "moved" in the results of replays.
-    pub(crate) const fn participle(self, words: BrokerWords) -> &'static str {
+    pub const fn participle(self, words: BrokerWords) -> &'static str {
         match self {
             Self::Replay => "moved",
             Self::SetAside => "set aside",

@@ -5,9 +5,9 @@
 //! broker, or expanded templates and backoffs.
 
 use kube::core::Rule;
-use redrive_replay::cause::ID_PATTERN;
-use redrive_replay::edit::PROTECTED_HEADERS;
-use redrive_replay::message::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
+use redrive_dead_letter::cause::ID_PATTERN;
+use redrive_dead_letter::edit::PROTECTED_HEADERS;
+use redrive_dead_letter::message::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use serde_json::{Value, json};
 
@@ -76,7 +76,7 @@ const NOT_EXTERNAL: &str =
     "!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != 'External'";
 
 /// Rules for a pipeline with an External DLQ.
-pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
+pub const EXTERNAL_DLQ: [(&str, &str); 5] = [
     (
         "has(self.source.ownership) && self.source.ownership == 'External'",
         "an External dead-letter queue needs an External work queue: set source.ownership to External",
@@ -155,7 +155,7 @@ pub(crate) const BREAKER_NEEDS_RETRIES: &str = "the circuit breaker pauses the r
 pub(crate) const RECOVERY_NEEDS_TARGET: &str =
     "recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery";
 
-pub(crate) const RECENT_ERRORS_NEED_RETRIES: &str = "recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes";
+pub const RECENT_ERRORS_NEED_RETRIES: &str = "recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes";
 
 const PIPELINE: [(&str, &str); 19] = [
     (
@@ -392,7 +392,7 @@ pub(super) fn bindings() -> Value {
 }
 
 /// The message for a string in the place of a cause's id.
-pub(crate) const NO_CAUSE_ID: &str =
+pub const NO_CAUSE_ID: &str =
     "the id of a cause has ten letters, and a variant adds a hyphen and six: copy it from `redrive inspect`";
 
 pub(super) fn describe_empty_period(names: SettingNames) -> String {
@@ -449,10 +449,10 @@ const REPLAY_IMMUTABLE: [&str; 22] = [
     "justification",
 ];
 
-pub(crate) const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
-pub(crate) const PRESET_NEEDS_QUEUE: &str = "the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false";
+pub const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
+pub const PRESET_NEEDS_QUEUE: &str = "the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false";
 pub(crate) const KEEP_ORIGINALS_NEEDS_QUEUE: &str = "on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue";
-pub(crate) const RETENTION_NEEDS_OWN_QUEUE: &str = "replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention";
+pub const RETENTION_NEEDS_OWN_QUEUE: &str = "replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention";
 pub(super) const EMPTY_EDIT: &str = "the edit changes nothing: write setHeaders, removeHeaders or patch";
 pub(super) const HEADER_NAME: &str = "a header's name has 1 to 127 bytes, and no control characters";
 pub(super) const HEADER_TWICE: &str = "a header is set or removed twice: name it once";

@@ -221,7 +221,7 @@ pub(super) fn union(schema: &mut Schema) {
 }
 
 /// The CEL rule that requires exactly one of these members.
-pub(crate) fn union_rule(members: &[&str]) -> String {
+pub fn union_rule(members: &[&str]) -> String {
     let set: Vec<String> = members.iter().map(|name| format!("has(self.{name})")).collect();
     format!("[{}].filter(set, set).size() == 1", set.join(", "))
 }

@@ -132,7 +132,7 @@ pub enum OutdatedRecords {
 
 impl OutdatedRecords {
     /// As one of the filters of a selection.
-    pub(crate) fn describe(self) -> &'static str {
+    pub fn describe(self) -> &'static str {
         match self {
             Self::Include => "including outdated records",
             Self::Exclude => "without outdated records",
@@ -142,7 +142,7 @@ impl OutdatedRecords {
 }
 
 impl Selection {
-    pub(crate) fn outdated_selector(&self) -> OutdatedSelector {
+    pub fn outdated_selector(&self) -> OutdatedSelector {
         match self.outdated {
             None | Some(OutdatedRecords::Include) => OutdatedSelector::Include,
             Some(OutdatedRecords::Exclude) => OutdatedSelector::Exclude,

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use redrive_topology::change_list::BlockedBy;
 use redrive_topology::diff::Diff;
 use redrive_topology::model::{
     ApplyTo, Args, Binding, Destination, Exchange, ObjectKey, Policy, Queue, QueueType,
 };
 use redrive_topology::names::OWNER_EXCHANGE;
 use redrive_topology::ownership::{marker, owner_exchange};
-use redrive_topology::plan::BlockedBy;
 use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
 use redrive_topology::validate::Pipeline;
 
@@ -95,9 +95,9 @@ impl Bench {
         let numbers = live_numbers(&self.lab.world, pipeline, &self.ever);
         let all: Vec<&Pipeline> = [pipeline].into_iter().chain(others.iter().copied()).collect();
         let deaths = deaths(&all, &numbers);
-        let plan = self.lab.diff(pipeline).plan;
+        let change_list = self.lab.diff(pipeline).change_list;
         let mut end = self.lab.world.clone();
-        for planned in self.lab.steps(&plan) {
+        for planned in self.lab.steps(&change_list) {
             end.run(&planned.step);
         }
         let (before, after) = (ways_of(&self.lab.world, pipeline, &deaths), ways_of(&end, pipeline, &deaths));
@@ -116,7 +116,7 @@ impl Bench {
                 let allowed = *fates == before[death]
                     || *fates == after[death]
                     || (watch == Watch::Repair && fates.iter().all(|fate| is_safe(fate, &right, pipeline)));
-                assert!(allowed, "{death:?} goes to {fates:?} after {write:?}\nin {plan}");
+                assert!(allowed, "{death:?} goes to {fates:?} after {write:?}\nin {change_list}");
             }
             let reached: BTreeSet<&String> = now.values().flatten().flat_map(queues_of).collect();
             for (queue, fates) in returns(world) {
@@ -126,7 +126,10 @@ impl Bench {
                     || (known.is_none() && !reached.contains(&queue))
                     || (is_new && fates == [Fate::Held].into())
                     || (watch == Watch::Repair && fates.iter().all(|fate| is_safe(fate, &fates, pipeline)));
-                assert!(allowed, "what waited in {queue} goes to {fates:?} after {write:?}\nin {plan}");
+                assert!(
+                    allowed,
+                    "what waited in {queue} goes to {fates:?} after {write:?}\nin {change_list}"
+                );
             }
         })
     }
@@ -137,14 +140,14 @@ impl Bench {
         self.fill(1);
         let diff = self.rounds(pipeline, others, watch);
         let numbers = live_numbers(&self.lab.world, pipeline, &self.ever);
-        if diff.plan.blocked.is_empty() {
+        if diff.change_list.blocked.is_empty() {
             assert_right(&self.lab.world, pipeline, &deaths(&[pipeline], &numbers));
             assert_returns(&self.lab.world, pipeline);
         }
         self.fill(0);
         let diff = self.rounds(pipeline, others, watch);
-        assert_eq!(diff.plan.draining, Vec::<String>::new());
-        if diff.plan.blocked.is_empty() {
+        assert_eq!(diff.change_list.draining, Vec::<String>::new());
+        if diff.change_list.blocked.is_empty() {
             self.assert_settled(pipeline, &diff);
         }
         self.ever = live_numbers(&self.lab.world, pipeline, &self.ever);
@@ -154,16 +157,16 @@ impl Bench {
         for _ in 0..=MAX_ROUNDS {
             let diff = self.round(pipeline, others, watch);
             assert_allowed(&diff, pipeline, watch);
-            if diff.plan.steps.is_empty() && self.lab.proven_empty.is_empty() {
+            if diff.change_list.steps.is_empty() && self.lab.proven_empty.is_empty() {
                 return diff;
             }
         }
-        panic!("does not settle:\n{}", self.lab.plan(pipeline));
+        panic!("does not settle:\n{}", self.lab.change_list(pipeline));
     }
 
     pub fn assert_settled(&self, pipeline: &Pipeline, diff: &Diff) {
         let world = &self.lab.world;
-        assert!(diff.plan.is_empty(), "{}", diff.plan);
+        assert!(diff.change_list.is_empty(), "{}", diff.change_list);
         let live =
             pipeline.tiers.iter().map(|tier| tier.number).filter(|_| pipeline.spec.mode == Mode::Broker);
         assert_right(world, pipeline, &deaths(&[pipeline], &live.collect()));
@@ -245,8 +248,8 @@ pub fn is_safe(fate: &Fate, right: &BTreeSet<Fate>, pipeline: &Pipeline) -> bool
 pub fn assert_allowed(diff: &Diff, pipeline: &Pipeline, watch: Watch) {
     let may_wait =
         pipeline.spec.settings == SettingsSpec::Arguments || pipeline.spec.mode == Mode::Application;
-    for found in &diff.plan.blocked {
-        let refused = found.by.refuses_edit() && (diff.keeps_applied || diff.plan.steps.is_empty());
+    for found in &diff.change_list.blocked {
+        let refused = found.by.refuses_edit() && (diff.keeps_applied || diff.change_list.steps.is_empty());
         // Without an inventory, an edit looks like a mismatch. A DLQ that has lost its marker may not be deleted.
         let dlq = format!("queue {}", pipeline.dlq);
         let names_dlq = found.object.starts_with(&dlq) || found.why.contains(&format!("({dlq}"));

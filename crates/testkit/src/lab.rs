@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::change_list::{ChangeList, StagedStep, Step};
 use redrive_topology::diff::{ComparisonInput, Diff, diff};
 use redrive_topology::drift::find_drift;
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::{ObjectKey, QueueType};
 use redrive_topology::observed::BrokerFacts;
 use redrive_topology::ownership::{ExistingPipelines, Inventory, ObjectRecord, RecordState};
-use redrive_topology::plan::{Plan, PlannedStep, Step};
 use redrive_topology::removal::Removal;
 use redrive_topology::spec::{
     BindingSpec, DeadLetterSpec, Delays, ExchangeSpec, Identity, Mode, PipelineSpec, SettingsSpec,
@@ -159,19 +159,19 @@ impl Lab {
     }
 
     /// The plan, as text.
-    pub fn plan(&self, pipeline: &Pipeline) -> String {
-        self.diff(pipeline).plan.to_string()
+    pub fn change_list(&self, pipeline: &Pipeline) -> String {
+        self.diff(pipeline).change_list.to_string()
     }
 
     /// The steps of a plan, in one of their permitted orders.
-    pub fn steps(&self, plan: &Plan) -> Vec<PlannedStep> {
-        in_some_order(plan, self.seed)
+    pub fn steps(&self, change_list: &ChangeList) -> Vec<StagedStep> {
+        in_some_order(change_list, self.seed)
     }
 
     /// Records the inventory and the proofs of emptiness after all steps of a comparison are written.
     pub fn finish(&mut self, diff: &Diff) {
         self.inventory.clone_from(&diff.inventory);
-        self.prove(&diff.plan.draining);
+        self.prove(&diff.change_list.draining);
     }
 
     /// Marks the draining queues that hold no messages as proven empty.
@@ -185,14 +185,14 @@ impl Lab {
     pub fn round(&mut self, pipeline: &Pipeline, mut look: impl FnMut(&World, &Write)) -> Diff {
         let diff = self.diff(pipeline);
         self.inventory = diff.intended(&self.inventory);
-        for planned in self.steps(&diff.plan) {
+        for planned in self.steps(&diff.change_list) {
             for write in writes(&planned.step) {
                 self.world.write(&write).unwrap_or_else(|error| panic!("{}: {error}", planned.step));
                 look(&self.world, &write);
             }
         }
         self.finish(&diff);
-        if diff.plan.steps.is_empty() && diff.plan.blocked.is_empty() {
+        if diff.change_list.steps.is_empty() && diff.change_list.blocked.is_empty() {
             self.applied = Some(pipeline.spec.clone());
         }
         diff
@@ -202,11 +202,11 @@ impl Lab {
     pub fn settle(&mut self, pipeline: &Pipeline) -> Diff {
         for _ in 0..=MAX_ROUNDS {
             let diff = self.round(pipeline, |_, _| {});
-            if diff.plan.steps.is_empty() && self.proven_empty.is_empty() {
+            if diff.change_list.steps.is_empty() && self.proven_empty.is_empty() {
                 return diff;
             }
         }
-        panic!("does not settle:\n{}", self.plan(pipeline));
+        panic!("does not settle:\n{}", self.change_list(pipeline));
     }
 
     /// Stops a round after some writes, as a crash would. With `recorded`, the completed steps are in the inventory.
@@ -214,7 +214,7 @@ impl Lab {
         let diff = self.diff(pipeline);
         self.inventory = diff.intended(&self.inventory);
         let mut left = after;
-        for planned in self.steps(&diff.plan) {
+        for planned in self.steps(&diff.change_list) {
             for write in writes(&planned.step) {
                 if left == 0 {
                     return;
@@ -247,7 +247,7 @@ impl Lab {
         found.iter().map(|drift| format!("{} {}", drift.object, drift.what)).collect()
     }
 
-    pub fn removal(&self, delete_adopted: bool, run: impl FnOnce(&Removal<'_>) -> Plan) -> Plan {
+    pub fn removal(&self, delete_adopted: bool, run: impl FnOnce(&Removal<'_>) -> ChangeList) -> ChangeList {
         let identity = identity("orders");
         run(&Removal {
             identity: &identity,

@@ -1,8 +1,8 @@
 //! An in-memory vhost that applies one write at a time.
 
+use redrive_topology::change_list::{ChangeList, Stage, StagedStep, Step};
 use redrive_topology::model::{Arg, Binding, Destination, Exchange, Policy, Queue};
 use redrive_topology::observed::{Observed, ObservedExchange, ObservedQueue, Totals};
-use redrive_topology::plan::{Plan, PlannedStep, Stage, Step};
 
 /// One request to the broker. A step may need two.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,8 +42,8 @@ pub fn writes(step: &Step) -> Vec<Write> {
 
 /// The steps of a plan in one of the orders in which they may run: any order among
 /// steps of the same stage and rank.
-pub fn in_some_order(plan: &Plan, seed: u64) -> Vec<PlannedStep> {
-    let mut steps: Vec<(Stage, u8, u64, PlannedStep)> = plan
+pub fn in_some_order(change_list: &ChangeList, seed: u64) -> Vec<StagedStep> {
+    let mut steps: Vec<(Stage, u8, u64, StagedStep)> = change_list
         .steps
         .iter()
         .enumerate()
@@ -113,8 +113,8 @@ impl World {
     }
 
     /// Runs a whole plan.
-    pub fn apply(&mut self, plan: &Plan) {
-        for planned in &plan.steps {
+    pub fn apply(&mut self, change_list: &ChangeList) {
+        for planned in &change_list.steps {
             self.run(&planned.step);
         }
     }

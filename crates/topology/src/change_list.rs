@@ -214,7 +214,7 @@ impl fmt::Display for Step {
 
 /// A step and when to run it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct PlannedStep {
+pub struct StagedStep {
     /// The stage in which the step runs.
     pub stage: Stage,
     /// The write.
@@ -305,9 +305,9 @@ pub struct PendingEdit {
 
 /// A change list: the steps to run, and the obstacles.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Plan {
+pub struct ChangeList {
     /// The steps, in order.
-    pub steps: Vec<PlannedStep>,
+    pub steps: Vec<StagedStep>,
     /// Obstacles.
     pub blocked: Vec<Blocked>,
     /// Queues that are deleted once they are proven empty.
@@ -321,7 +321,7 @@ pub struct Plan {
     pub unused_policies: Vec<String>,
 }
 
-impl Plan {
+impl ChangeList {
     /// Whether nothing is to be written and nothing blocks the change list.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -336,7 +336,7 @@ impl Plan {
 
     /// Adds a step.
     pub fn push(&mut self, stage: Stage, step: Step) {
-        self.steps.push(PlannedStep { stage, step });
+        self.steps.push(StagedStep { stage, step });
     }
 
     /// Splits a sorted change list after `stage`. Obstacles stay with the first part. Neither part keeps spare
@@ -357,7 +357,7 @@ impl Plan {
     }
 }
 
-impl fmt::Display for Plan {
+impl fmt::Display for ChangeList {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.is_empty() {
             return writeln!(f, "nothing to do");

@@ -20,7 +20,7 @@ pub use own_writes::OwnWrites;
 pub use pipeline_objects::{AffectedPipelines, PipelineObjects};
 
 use super::model::{Binding, Destination};
-use super::plan::Step;
+use crate::change_list::Step;
 
 /// One change on a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]

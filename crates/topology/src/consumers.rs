@@ -158,14 +158,14 @@ pub enum ConsumerVerdict {
 
 /// Observations of a vhost's work queues over time.
 #[derive(Clone, Debug, Default)]
-pub struct ConsumerHistory {
-    queues: BTreeMap<String, QueueHistory>,
+pub struct ConsumerSamples {
+    queues: BTreeMap<String, QueueSamples>,
     /// Mistakes restored from a status, for queues that were not observed yet.
     recalled: BTreeMap<String, ConsumerMistake>,
 }
 
 #[derive(Clone, Debug)]
-struct QueueHistory {
+struct QueueSamples {
     at: Duration,
     before: WorkQueue,
     /// The consumers at the last read, if read.
@@ -191,7 +191,7 @@ struct QueueHistory {
     mistake: Option<(ConsumerMistake, BTreeSet<String>)>,
 }
 
-impl ConsumerHistory {
+impl ConsumerSamples {
     /// Restores a mistake from a status. It is reported until its consumers are gone.
     pub fn restore(&mut self, queue: &str, mistake: ConsumerMistake) {
         self.recalled.insert(queue.to_owned(), mistake);
@@ -229,7 +229,7 @@ impl ConsumerHistory {
                 Some(history) => history.observe(now, queue, consumers),
                 None => {
                     let recalled = self.recalled.remove(name);
-                    self.queues.insert(name.clone(), QueueHistory::new(now, queue, consumers, recalled));
+                    self.queues.insert(name.clone(), QueueSamples::new(now, queue, consumers, recalled));
                 }
             }
         }
@@ -268,7 +268,7 @@ fn possible_retries(delays: &[Duration], within: Duration) -> i64 {
     1 + i64::try_from(sums.take_while(|sum| *sum <= most).count()).unwrap_or(i64::MAX - 1)
 }
 
-impl QueueHistory {
+impl QueueSamples {
     fn new(
         now: Duration,
         queue: &WorkQueue,

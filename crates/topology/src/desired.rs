@@ -43,9 +43,9 @@ use super::model::{ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Q
 use super::names;
 use super::observed::BrokerFacts;
 use super::ownership::policy_name;
-use super::plan::Stage;
 use super::spec::{Mode, SettingsSpec};
 use super::validate::Pipeline;
+use crate::change_list::Stage;
 
 /// The broker's own delivery limit of quorum queues since 4.0.
 pub const DEFAULT_DELIVERY_LIMIT: i64 = 20;

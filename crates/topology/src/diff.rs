@@ -18,17 +18,17 @@ mod takeover;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use objects::default_type_advice;
-pub use summary::{at_most_once_queues, client_contract, has_paused_retries, policy_count};
+pub use summary::{at_most_once_queues, client_contract, has_paused_retries};
 
 pub use super::comparison::ComparisonInput;
 use super::desired::Desired;
 use super::model::{Binding, Destination, ObjectKey};
 use super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::ownership::{self, Inventory, ObjectRecord, PipelineMarkers, RecordState};
-use super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
 use super::recreation::{self, Recreation};
 use super::validate::Pipeline;
 use super::{auxiliary, generations, removal, temporary_queues, unmarked, upgrades};
+use crate::change_list::{Blocked, BlockedBy, ChangeList, Stage, StagedStep, Step};
 
 /// The result of a comparison.
 #[derive(Clone, Debug)]
@@ -36,7 +36,7 @@ pub struct Diff {
     /// The desired topology, with the chosen generations.
     pub desired: Desired,
     /// The writes.
-    pub plan: Plan,
+    pub change_list: ChangeList,
     /// The inventory once the change list is applied.
     pub inventory: Inventory,
     /// Objects to remove from the inventory without a write: they no longer exist, or have another owner now.
@@ -68,13 +68,13 @@ impl Diff {
             Destination::Queue(name) => observed.queues.contains_key(name),
             Destination::Exchange(name) => observed.exchanges.contains_key(name),
         };
-        let is_switch = |planned: &PlannedStep| {
+        let is_switch = |planned: &StagedStep| {
             matches!(&planned.step, Step::Bind(rule) | Step::Unbind(rule)
                 if pipeline.is_switching(rule) && observed.exchanges.contains_key(&rule.source) && exists(&rule.destination))
         };
-        let has_switch = self.plan.steps.iter().any(is_switch);
+        let has_switch = self.change_list.steps.iter().any(is_switch);
         if has_switch {
-            self.plan.steps.retain(is_switch);
+            self.change_list.steps.retain(is_switch);
             self.inventory = inventory.clone();
         }
         has_switch
@@ -84,17 +84,21 @@ impl Diff {
     /// comparison finds all other differences.
     pub fn keep_only_originals_queue(&mut self, context: &ComparisonInput<'_>) {
         let key = context.pipeline.originals_queue().map(ObjectKey::Queue);
-        let declares_it = |planned: &PlannedStep| {
+        let declares_it = |planned: &StagedStep| {
             matches!(planned.step, Step::CreateQueue { .. }) && planned.step.object() == key
         };
-        let steps = std::mem::take(&mut self.plan.steps).into_iter().filter(declares_it).collect();
-        self.plan = Plan { steps, blocked: std::mem::take(&mut self.plan.blocked), ..Plan::default() };
+        let steps = std::mem::take(&mut self.change_list.steps).into_iter().filter(declares_it).collect();
+        self.change_list = ChangeList {
+            steps,
+            blocked: std::mem::take(&mut self.change_list.blocked),
+            ..ChangeList::default()
+        };
         self.inventory = context.inventory.clone();
-        if let Some(key) = key.filter(|_| !self.plan.steps.is_empty()) {
+        if let Some(key) = key.filter(|_| !self.change_list.steps.is_empty()) {
             self.inventory.insert(key, ObjectRecord { state: RecordState::Created, generation: 1 });
         }
-        declare_owner_exchange(context, &mut self.plan);
-        self.plan.sort();
+        declare_owner_exchange(context, &mut self.change_list);
+        self.change_list.sort();
     }
 
     /// The inventory to record before the first write: all objects that exist or will be declared. An existing object
@@ -103,7 +107,7 @@ impl Diff {
     #[must_use]
     pub fn intended(&self, before: &Inventory) -> Inventory {
         let declared: BTreeSet<ObjectKey> =
-            self.plan.steps.iter().filter_map(|planned| planned.step.object()).collect();
+            self.change_list.steps.iter().filter_map(|planned| planned.step.object()).collect();
         let gets_first_marker = |object: &Destination| auxiliary::is_first_marker(object, before);
         let mut intended = before.clone();
         intended
@@ -119,7 +123,7 @@ impl Diff {
             };
             intended.entry(key.clone()).or_insert(ObjectRecord { state, ..*record });
         }
-        for key in self.plan.steps.iter().filter_map(|planned| planned.step.deleted()) {
+        for key in self.change_list.steps.iter().filter_map(|planned| planned.step.deleted()) {
             intended.entry(key).and_modify(|record| record.state = RecordState::Deleting);
         }
         if declared.contains(&unmarked::repair_key()) && !before.is_empty() {
@@ -158,12 +162,12 @@ pub fn diff(context: &ComparisonInput<'_>) -> Diff {
     diff.undeleted = undeleted;
     diff.finish_deletions(context);
     for marker in lost {
-        diff.plan.push(Stage::Owner, Step::Mark(marker));
+        diff.change_list.push(Stage::Owner, Step::Mark(marker));
     }
     if !(diff.keeps_applied && context.applied.is_some_and(|applied| applied.spec.dead_letter.is_external)) {
-        declare_owner_exchange(context, &mut diff.plan);
+        declare_owner_exchange(context, &mut diff.change_list);
     }
-    diff.plan.sort();
+    diff.change_list.sort();
     diff
 }
 
@@ -176,20 +180,25 @@ fn compare_external(context: &ComparisonInput<'_>) -> Diff {
                 ComparisonInput { pipeline, edited: false, consent: None, applied: None, ..*context };
             Diff { keeps_applied: true, ..diff(&context) }
         }
-        None => {
-            Diff { plan: Plan::default(), inventory: context.inventory.clone(), ..external::compare(context) }
-        }
+        None => Diff {
+            change_list: ChangeList::default(),
+            inventory: context.inventory.clone(),
+            ..external::compare(context)
+        },
     };
-    kept.plan.blocked.insert(0, refusal);
+    kept.change_list.blocked.insert(0, refusal);
     kept
 }
 
 /// Every ownership marker needs this exchange, even in a change list that only repairs.
-fn declare_owner_exchange(context: &ComparisonInput<'_>, plan: &mut Plan) {
+fn declare_owner_exchange(context: &ComparisonInput<'_>, change_list: &mut ChangeList) {
     let step = Step::CreateExchange { exchange: ownership::owner_exchange(), marker: None };
     let is_missing = !context.observed.exchanges.contains_key(OWNER_EXCHANGE);
-    if is_missing && !plan.steps.is_empty() && !plan.steps.iter().any(|planned| planned.step == step) {
-        plan.push(Stage::Owner, step);
+    if is_missing
+        && !change_list.steps.is_empty()
+        && !change_list.steps.iter().any(|planned| planned.step == step)
+    {
+        change_list.push(Stage::Owner, step);
     }
 }
 
@@ -241,7 +250,7 @@ fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
 struct DiffBuilder<'a> {
     context: &'a ComparisonInput<'a>,
     markers: PipelineMarkers,
-    plan: Plan,
+    change_list: ChangeList,
     inventory: Inventory,
     /// Objects that may be bound: they exist, or the change list declares them.
     usable: BTreeSet<Destination>,
@@ -267,7 +276,7 @@ impl<'a> DiffBuilder<'a> {
         Self {
             context,
             markers: PipelineMarkers::new(&context.pipeline.identity),
-            plan: Plan::default(),
+            change_list: ChangeList::default(),
             inventory: context.inventory.clone(),
             usable: BTreeSet::new(),
             unequal: BTreeSet::new(),
@@ -284,11 +293,11 @@ impl<'a> DiffBuilder<'a> {
 
     fn remove_obsolete(&mut self, desired: &Desired) {
         let obsolete = removal::Obsolete { context: self.context, desired, unequal: &self.unequal };
-        obsolete.plan(&mut self.plan, &mut self.inventory, &mut self.forgotten);
+        obsolete.change_list(&mut self.change_list, &mut self.inventory, &mut self.forgotten);
     }
 
     fn block(&mut self, by: BlockedBy, object: impl ToString, why: impl Into<String>) {
-        self.plan.blocked.push(Blocked { by, object: object.to_string(), why: why.into() });
+        self.change_list.blocked.push(Blocked { by, object: object.to_string(), why: why.into() });
     }
 
     /// Keeps routes away from a blocking object, unless the pipeline has been using it.
@@ -342,20 +351,20 @@ impl<'a> DiffBuilder<'a> {
     fn refused_edit(&mut self) -> Option<Recreation<'a>> {
         // The other steps of a refused edit are dropped: the next edit plans its own.
         let needs = |blocked: &Blocked| matches!(blocked.by, BlockedBy::Missing | BlockedBy::PolicyConflict);
-        self.plan.blocked.retain(|blocked| !needs(blocked));
+        self.change_list.blocked.retain(|blocked| !needs(blocked));
         let refused = std::mem::take(&mut self.refusals);
         let recreation = self.recreation();
         let obstacle = refusals::obstacle(&refused).or_else(|| recreation.obstacle());
         if let Some(obstacle) = obstacle {
-            self.plan.blocked.extend(refusals::describe(refused, &obstacle));
+            self.change_list.blocked.extend(refusals::describe(refused, &obstacle));
             return None;
         }
         let pending = refusals::pending(&refused, &self.context.pipeline.identity, &recreation.going);
         if self.context.consent == Some(pending.hash.as_str()) || recreation::is_under_way(self.context) {
             return Some(recreation);
         }
-        self.plan.blocked.extend(refusals::awaits(refused, &pending));
-        self.plan.pending = Some(pending);
+        self.change_list.blocked.extend(refusals::awaits(refused, &pending));
+        self.change_list.pending = Some(pending);
         None
     }
 
@@ -369,10 +378,10 @@ impl<'a> DiffBuilder<'a> {
     /// queue would drop its dead letters without them.
     fn waits_for_blocking_object(&self) -> bool {
         let leads_there =
-            |planned: &PlannedStep| planned.step.target().is_some_and(|to| self.blocking.contains(&to));
+            |planned: &StagedStep| planned.step.target().is_some_and(|to| self.blocking.contains(&to));
         self.context.edited
             && !self.blocking.is_empty()
-            && (self.context.applied.is_some() || self.plan.steps.iter().any(leads_there))
+            && (self.context.applied.is_some() || self.change_list.steps.iter().any(leads_there))
     }
 
     /// Withholds all writes if the edit is refused, or if another owner or a dangerous policy forbids the first write.
@@ -380,25 +389,25 @@ impl<'a> DiffBuilder<'a> {
         let edit_refused = !self.refusals.is_empty();
         let recreation = if edit_refused { self.refused_edit() } else { None };
         let recreation = recreation.filter(|_| self.leaderless.is_empty() && self.check_temporary_queues());
-        let conflict = self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Conflict);
+        let conflict = self.change_list.blocked.iter().any(|blocked| blocked.by == BlockedBy::Conflict);
         let first_time = !self.context.inventory.values().any(|record| record.state != RecordState::Intended);
         let is_by_policy =
             |blocked: &Blocked| matches!(blocked.by, BlockedBy::PolicyShadowed | BlockedBy::PolicyConflict);
         let forbids_first_write =
-            self.is_external_source_missing || self.plan.blocked.iter().any(is_by_policy);
+            self.is_external_source_missing || self.change_list.blocked.iter().any(is_by_policy);
         // No messages are routed to a queue that does not respond after its declaration.
         let half_declared = !self.leaderless.is_empty()
-            || self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable);
+            || self.change_list.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable);
         let recreation = recreation.filter(|_| !conflict);
         let recreates = recreation.is_some() || temporary_queues::is_any(self.context.inventory);
         if let Some(recreation) = recreation {
-            let mut steps = repairs::of_dead_lettering(self.context, &self.plan.steps);
-            steps.extend(repairs::for_publishers(&self.plan.steps, &steps));
-            steps.extend(repairs::of_markers(self.context, &self.plan.steps));
+            let mut steps = repairs::of_dead_lettering(self.context, &self.change_list.steps);
+            steps.extend(repairs::for_publishers(&self.change_list.steps, &steps));
+            steps.extend(repairs::of_markers(self.context, &self.change_list.steps));
             self.withhold(steps);
-            let blocked = std::mem::take(&mut self.plan.blocked);
-            let steps = std::mem::take(&mut self.plan.steps);
-            self.plan = Plan { blocked, ..recreation.plan(&mut self.inventory, steps) };
+            let blocked = std::mem::take(&mut self.change_list.blocked);
+            let steps = std::mem::take(&mut self.change_list.steps);
+            self.change_list = ChangeList { blocked, ..recreation.change_list(&mut self.inventory, steps) };
         } else if edit_refused
             || conflict
             || half_declared
@@ -408,19 +417,19 @@ impl<'a> DiffBuilder<'a> {
             if let Some(applied) = self.context.applied {
                 return self.keep_applied(applied);
             }
-            let mut repairs = repairs::among(&self.plan.steps, self.context);
-            repairs.extend(repairs::of_markers(self.context, &self.plan.steps));
+            let mut repairs = repairs::among(&self.change_list.steps, self.context);
+            repairs.extend(repairs::of_markers(self.context, &self.change_list.steps));
             self.withhold(if conflict { Vec::new() } else { repairs });
             self.delete_leaderless();
         } else {
-            recreation::rejoin(self.context, &mut self.plan);
+            recreation::rejoin(self.context, &mut self.change_list);
         }
-        self.plan.sort();
+        self.change_list.sort();
         let missing = self.missing(&desired);
-        let Self { plan, inventory, forgotten, blocking_policies, .. } = self;
+        let Self { change_list, inventory, forgotten, blocking_policies, .. } = self;
         Diff {
             desired,
-            plan,
+            change_list,
             inventory,
             forgotten,
             missing,
@@ -432,15 +441,15 @@ impl<'a> DiffBuilder<'a> {
     }
 
     /// Replaces the change list by these repairs.
-    fn withhold(&mut self, repairs: Vec<PlannedStep>) {
-        self.plan.draining.clear();
-        self.plan.moves.clear();
+    fn withhold(&mut self, repairs: Vec<StagedStep>) {
+        self.change_list.draining.clear();
+        self.change_list.moves.clear();
         self.forgotten.clear();
         self.inventory = self.context.inventory.clone();
         for key in repairs.iter().filter_map(|planned| planned.step.object()) {
             self.inventory.entry(key).or_insert(ObjectRecord { state: RecordState::Created, generation: 1 });
         }
-        self.plan.steps = repairs;
+        self.change_list.steps = repairs;
     }
 
     /// Repairs the topology of the last applied spec, and reports why the edit waits.
@@ -453,10 +462,10 @@ impl<'a> DiffBuilder<'a> {
             ..*self.context
         };
         let mut kept = compare(&context);
-        kept.plan.blocked.extend(self.plan.blocked);
+        kept.change_list.blocked.extend(self.change_list.blocked);
         kept.blocking_policies.extend(self.blocking_policies);
-        kept.plan.pending = self.plan.pending;
-        kept.plan.sort();
+        kept.change_list.pending = self.change_list.pending;
+        kept.change_list.sort();
         Diff { keeps_applied: true, ..kept }
     }
 }

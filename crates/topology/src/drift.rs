@@ -14,10 +14,10 @@ use super::model::{Binding, Destination, ObjectKey, Policy};
 use super::names::{self, OWNER_EXCHANGE};
 use super::observed::Observed;
 use super::ownership::{RecordState, marker_ownership};
-use super::plan::{PlannedStep, Stage, Step};
 use super::spec::SourceOwnership;
 use super::validate::Pipeline;
 use super::{auxiliary, generations, uses};
+use crate::change_list::{Stage, StagedStep, Step};
 
 /// If more markers than this are missing, the owner exchange was probably deleted, and one finding covers them all.
 const FEW_MARKERS: usize = 3;
@@ -114,9 +114,9 @@ struct Causes<'a> {
 
 impl<'a> Causes<'a> {
     fn new(context: &'a ComparisonInput<'a>, comparison: &'a Diff) -> Self {
-        let steps = || comparison.plan.steps.iter();
+        let steps = || comparison.change_list.steps.iter();
         let removes =
-            |planned: &PlannedStep| matches!(planned.step, Step::DeleteQueue(_) | Step::DeleteExchange(_));
+            |planned: &StagedStep| matches!(planned.step, Step::DeleteQueue(_) | Step::DeleteExchange(_));
         let marked = without_markers(context, comparison).cloned();
         // An External work queue has no marker.
         let candidates = marked.chain(external_source(context, comparison));
@@ -128,17 +128,17 @@ impl<'a> Causes<'a> {
                 .filter(|object| is_bare(object, &comparison.desired, context.observed))
                 .collect(),
             // An old generation's bindings are removed once it is drained.
-            migrates: !comparison.plan.draining.is_empty() || steps().any(removes),
+            migrates: !comparison.change_list.draining.is_empty() || steps().any(removes),
             switches: steps().any(rebuilds_routing),
         }
     }
 
-    fn steps(&self) -> impl Iterator<Item = &'a PlannedStep> {
-        self.comparison.plan.steps.iter()
+    fn steps(&self) -> impl Iterator<Item = &'a StagedStep> {
+        self.comparison.change_list.steps.iter()
     }
 
     /// Whether a step repairs a cause, rather than a consequence of another difference.
-    fn is_cause(&self, planned: &PlannedStep) -> bool {
+    fn is_cause(&self, planned: &StagedStep) -> bool {
         match &planned.step {
             step if replaces_released_rule(step, self.context.pipeline, self.context.observed) => false,
             Step::Bind(rule) | Step::Unbind(rule) if self.context.pipeline.is_switching(rule) => false,
@@ -262,7 +262,7 @@ fn without_markers<'a>(
     context: &'a ComparisonInput<'a>,
     comparison: &'a Diff,
 ) -> impl Iterator<Item = &'a Destination> {
-    let marked = comparison.plan.steps.iter().filter_map(|planned| match &planned.step {
+    let marked = comparison.change_list.steps.iter().filter_map(|planned| match &planned.step {
         Step::Mark(marker) => Some(&marker.destination),
         _ => None,
     });
@@ -291,7 +291,7 @@ fn external_source(context: &ComparisonInput<'_>, comparison: &Diff) -> Option<D
     let source = &context.pipeline.spec.source;
     let object = Destination::Queue(source.queue.clone());
     let replays = context.pipeline.names().replays();
-    let is_bound = comparison.plan.steps.iter().any(|planned| match &planned.step {
+    let is_bound = comparison.change_list.steps.iter().any(|planned| match &planned.step {
         // A pipeline from an earlier version of Redrive has no exchange for replays yet.
         Step::Bind(binding) => binding.destination == object && replays.as_ref() != Some(&binding.source),
         _ => false,
@@ -300,7 +300,7 @@ fn external_source(context: &ComparisonInput<'_>, comparison: &Diff) -> Option<D
 }
 
 /// Whether a step is part of building a chain to replace the damaged one.
-fn rebuilds_routing(planned: &PlannedStep) -> bool {
+fn rebuilds_routing(planned: &StagedStep) -> bool {
     let in_chain = planned.stage < Stage::Slot && planned.stage > Stage::Tier;
     in_chain && matches!(planned.step, Step::CreateExchange { .. })
 }

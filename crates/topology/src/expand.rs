@@ -1,9 +1,8 @@
 //! Expands delays, back-off, name templates and jitter into tiers.
 
-use super::formatting;
-use super::names;
 use super::pipeline::{Shard, Tier};
 use super::spec::{Delays, JitterSpec, PipelineSpec};
+use super::{formatting, names};
 
 /// The first `limit` delays that a spec lists or computes. Invalid numbers give delays that validation rejects.
 pub(crate) fn delays(delays: &Delays, limit: usize) -> Vec<i64> {

@@ -12,11 +12,11 @@ use super::mismatch::{exchange_mismatches, queue_mismatches};
 use super::model::{Arg, Binding, Destination, ObjectKey};
 use super::observed::{BrokerFacts, Observed, ObservedQueue};
 use super::ownership::{Inventory, marker_ownership};
-use super::plan::Stage;
 use super::spec::Mode;
 use super::temporary_queues::{self};
 use super::validate::{Pipeline, Tier};
 use super::{auxiliary, names, upgrades, uses};
+use crate::change_list::Stage;
 
 /// The desired topology, with the generations that the inventory records.
 #[must_use]

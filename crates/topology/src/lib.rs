@@ -1,12 +1,13 @@
 //! The retry topology, as pure data and pure functions.
 //!
 //! From a checked pipeline and the broker's objects, this crate computes the desired topology ([`desired`]), the
-//! differences ([`diff`]) and the ordered steps that remove them ([`plan`]). It does no IO, reads no clock, draws no
+//! differences ([`diff`]) and the ordered steps that remove them ([`change_list`]). It does no IO, reads no clock, draws no
 //! random number, and knows neither Kubernetes nor HTTP: the same input always gives the same change list. A test
 //! enforces that. The crate is internal: its API can change in any version.
 
 mod auxiliary;
 mod budget;
+pub mod change_list;
 pub mod changes;
 mod comparison;
 pub mod consumers;
@@ -29,7 +30,6 @@ pub mod observed;
 pub mod outage;
 pub mod ownership;
 pub mod pipeline;
-pub mod plan;
 pub mod policy_check;
 mod problem;
 pub mod queue_settings;

@@ -12,7 +12,7 @@ use std::ops::Range;
 use super::model::{Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType};
 use super::names::OWNER_EXCHANGE;
 use super::outage::QueueOutage;
-use super::plan::Step;
+use crate::change_list::Step;
 
 /// Version and capabilities of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]

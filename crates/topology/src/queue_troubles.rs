@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::consumers::ConsumerVerdict;
 use super::desired::{Desired, QueuePurpose};
 use super::outage::QueueOutage;
-use super::plan::{Blocked, BlockedBy};
+use crate::change_list::{Blocked, BlockedBy};
 
 /// Findings about the queues of a vhost, from several reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -28,8 +28,8 @@ use super::desired;
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Queue};
 use super::names::{self, OWNER_EXCHANGE};
 use super::ownership::{Inventory, ObjectRecord, RecordState, marker, marker_ownership};
-use super::plan::{Move, Plan, PlannedStep, Stage, Step};
 use super::spec::{Identity, SourceOwnership};
+use crate::change_list::{ChangeList, Move, Stage, StagedStep, Step};
 
 /// Queues to recreate.
 pub(crate) struct Recreation<'a> {
@@ -77,31 +77,31 @@ impl Recreation<'_> {
     }
 
     /// The next steps, with the repairs that they need. Updates the inventory.
-    pub(crate) fn plan(&self, inventory: &mut Inventory, repairs: Vec<PlannedStep>) -> Plan {
-        let mut plan = Plan::default();
-        plan.steps.extend(repairs.into_iter().filter_map(|planned| self.around_source(planned)));
-        self.declare(&mut plan, inventory);
-        self.divert(&mut plan);
+    pub(crate) fn change_list(&self, inventory: &mut Inventory, repairs: Vec<StagedStep>) -> ChangeList {
+        let mut change_list = ChangeList::default();
+        change_list.steps.extend(repairs.into_iter().filter_map(|planned| self.around_source(planned)));
+        self.declare(&mut change_list, inventory);
+        self.divert(&mut change_list);
         let emptied = self.emptied();
-        if !plan.steps.is_empty() {
-            plan.draining.extend(emptied);
+        if !change_list.steps.is_empty() {
+            change_list.draining.extend(emptied);
         } else if emptied.is_subset(self.context.proven_empty) {
-            self.delete(&mut plan, inventory);
+            self.delete(&mut change_list, inventory);
         } else {
-            plan.moves.extend(emptied.iter().map(|queue| self.move_from(queue)));
-            plan.draining.extend(emptied);
+            change_list.moves.extend(emptied.iter().map(|queue| self.move_from(queue)));
+            change_list.draining.extend(emptied);
         }
-        plan
+        change_list
     }
 
     /// Rewrites the repair of a user's binding so that it routes to the divert exchange. `None` if that binding exists.
-    fn around_source(&self, planned: PlannedStep) -> Option<PlannedStep> {
-        let PlannedStep { stage: Stage::UserBinding, step: Step::Bind(direct) } = planned else {
+    fn around_source(&self, planned: StagedStep) -> Option<StagedStep> {
+        let StagedStep { stage: Stage::UserBinding, step: Step::Bind(direct) } = planned else {
             return Some(planned);
         };
         let diverted = self.diverted(&direct);
         let is_there = self.context.observed.has_binding(&diverted);
-        (!is_there).then_some(PlannedStep { stage: Stage::UserBinding, step: Step::Bind(diverted) })
+        (!is_there).then_some(StagedStep { stage: Stage::UserBinding, step: Step::Bind(diverted) })
     }
 
     fn diverted(&self, direct: &Binding) -> Binding {
@@ -112,7 +112,7 @@ impl Recreation<'_> {
     }
 
     /// Declares the temporary queues and the exchanges of the diversion.
-    fn declare(&self, plan: &mut Plan, inventory: &mut Inventory) {
+    fn declare(&self, change_list: &mut ChangeList, inventory: &mut Inventory) {
         let source = &self.context.pipeline.spec.source;
         let mut queues = vec![desired::temporary_queue(
             self.context.facts,
@@ -124,65 +124,65 @@ impl Recreation<'_> {
             desired::temporary_queue(self.context.facts, names::temporary_queue(queue, 1), None)
         }));
         for queue in queues {
-            self.declare_queue(queue, plan, inventory);
+            self.declare_queue(queue, change_list, inventory);
         }
         let names = self.context.pipeline.names();
         let alternate = [("alternate-exchange".to_owned(), Arg::from(names.aside().as_str()))].into();
         for (name, arguments) in [(names.aside(), Args::new()), (names.divert(), alternate)] {
             let exchange = Exchange { name, kind: "fanout".to_owned(), internal: true, arguments };
-            self.declare_exchange(exchange, plan, inventory);
+            self.declare_exchange(exchange, change_list, inventory);
         }
     }
 
-    fn declare_queue(&self, queue: Queue, plan: &mut Plan, inventory: &mut Inventory) {
+    fn declare_queue(&self, queue: Queue, change_list: &mut ChangeList, inventory: &mut Inventory) {
         let object = Destination::Queue(queue.name.clone());
         record(inventory, ObjectKey::Queue(queue.name.clone()));
         let marker = marker(&self.context.pipeline.identity, object.clone());
         if !self.context.observed.queues.contains_key(&queue.name) {
-            plan.push(Stage::DeadLetter, Step::CreateQueue { queue, marker });
+            change_list.push(Stage::DeadLetter, Step::CreateQueue { queue, marker });
         } else if !is_owned(self.context, &object) {
-            plan.push(Stage::Owner, Step::Mark(marker));
+            change_list.push(Stage::Owner, Step::Mark(marker));
         }
     }
 
-    fn declare_exchange(&self, exchange: Exchange, plan: &mut Plan, inventory: &mut Inventory) {
+    fn declare_exchange(&self, exchange: Exchange, change_list: &mut ChangeList, inventory: &mut Inventory) {
         let object = Destination::Exchange(exchange.name.clone());
         record(inventory, ObjectKey::Exchange(exchange.name.clone()));
         let marker = marker(&self.context.pipeline.identity, object.clone());
         if !self.context.observed.exchanges.contains_key(&exchange.name) {
             // The alternate exchange is declared before the exchange that names it.
             let stage = if exchange.arguments.is_empty() { Stage::Fallback } else { Stage::Rest };
-            plan.push(stage, Step::CreateExchange { exchange, marker: Some(marker) });
+            change_list.push(stage, Step::CreateExchange { exchange, marker: Some(marker) });
         } else if !is_owned(self.context, &object) {
-            plan.push(Stage::Owner, Step::Mark(marker));
+            change_list.push(Stage::Owner, Step::Mark(marker));
         }
     }
 
     /// Diverts incoming messages to the temporary queue.
-    fn divert(&self, plan: &mut Plan) {
+    fn divert(&self, change_list: &mut ChangeList) {
         let ComparisonInput { pipeline, observed, .. } = self.context;
         let names = pipeline.names();
         let source = &pipeline.spec.source.queue;
         let temporary_queue = Destination::Queue(names::temporary_queue(source, 1));
         let to_temporary_queue = fanout(&names.aside(), temporary_queue);
         if !observed.has_binding(&to_temporary_queue) {
-            plan.push(Stage::Fallback, Step::Bind(to_temporary_queue));
+            change_list.push(Stage::Fallback, Step::Bind(to_temporary_queue));
         }
         let to_source = fanout(&names.divert(), Destination::Queue(source.clone()));
         let is_open = observed.has_binding(&to_source);
         let inflow = self.inflow().collect::<Vec<_>>();
         if !is_open && !inflow.is_empty() {
-            plan.push(Stage::Return, Step::Bind(to_source.clone()));
+            change_list.push(Stage::Return, Step::Bind(to_source.clone()));
         }
         for binding in &inflow {
             let diverted = self.diverted(binding);
             if !observed.has_binding(&diverted) {
-                plan.push(Stage::UserBinding, Step::Bind(diverted));
+                change_list.push(Stage::UserBinding, Step::Bind(diverted));
             }
-            plan.push(Stage::Unbind, Step::Unbind((*binding).clone()));
+            change_list.push(Stage::Unbind, Step::Unbind((*binding).clone()));
         }
         if is_open || !inflow.is_empty() {
-            plan.push(Stage::Divert, Step::Unbind(to_source));
+            change_list.push(Stage::Divert, Step::Unbind(to_source));
         }
     }
 
@@ -222,11 +222,11 @@ impl Recreation<'_> {
         queue != self.context.pipeline.spec.source.queue && !self.tiers.contains(queue)
     }
 
-    fn delete(&self, plan: &mut Plan, inventory: &mut Inventory) {
+    fn delete(&self, change_list: &mut ChangeList, inventory: &mut Inventory) {
         let source = &self.context.pipeline.spec.source.queue;
         for queue in self.going.iter().filter(|queue| self.context.observed.queues.contains_key(*queue)) {
             let stage = if queue == source { Stage::RemoveSource } else { Stage::RemoveQueue };
-            plan.push(stage, Step::DeleteQueue(queue.clone()));
+            change_list.push(stage, Step::DeleteQueue(queue.clone()));
             inventory.remove(&ObjectKey::Queue(queue.clone()));
         }
     }
@@ -244,7 +244,7 @@ impl Recreation<'_> {
 
 /// Ends the diversion: routes messages to the recreated queue again, before and after the user's own bindings are
 /// restored.
-pub(crate) fn rejoin(context: &ComparisonInput<'_>, plan: &mut Plan) {
+pub(crate) fn rejoin(context: &ComparisonInput<'_>, change_list: &mut ChangeList) {
     let ComparisonInput { pipeline, observed, .. } = context;
     let names = pipeline.names();
     let source = Destination::Queue(pipeline.spec.source.queue.clone());
@@ -254,14 +254,14 @@ pub(crate) fn rejoin(context: &ComparisonInput<'_>, plan: &mut Plan) {
     }
     let to_source = fanout(divert.name(), source.clone());
     if !observed.has_binding(&to_source) {
-        plan.push(Stage::Return, Step::Bind(to_source));
+        change_list.push(Stage::Return, Step::Bind(to_source));
     }
     for diverted in observed.bindings_to(&divert).filter(|binding| binding.source != OWNER_EXCHANGE) {
         let direct = Binding { destination: source.clone(), ..diverted.clone() };
         let is_wanted = is_listed(context, &direct);
-        let comes = plan.steps.iter().any(|planned| planned.step == Step::Bind(direct.clone()));
+        let comes = change_list.steps.iter().any(|planned| planned.step == Step::Bind(direct.clone()));
         if !is_wanted || comes || observed.has_binding(&direct) {
-            plan.push(Stage::Unbind, Step::Unbind(diverted.clone()));
+            change_list.push(Stage::Unbind, Step::Unbind(diverted.clone()));
         }
     }
 }

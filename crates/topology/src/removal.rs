@@ -20,8 +20,8 @@ use super::ownership::{
     policy_name,
 };
 use super::pipeline::PipelineNames;
-use super::plan::{Plan, Stage, Step};
 use super::spec::Identity;
+use crate::change_list::{ChangeList, Stage, Step};
 
 /// The input for removing a pipeline's objects. It does not need a valid spec.
 #[derive(Clone, Copy, Debug)]
@@ -148,10 +148,10 @@ impl Removal<'_> {
     /// Stops the inflow: removes the user's bindings and keeps everything else. Bindings that existed before the
     /// pipeline are removed only if adopted objects are deleted, or with their queue.
     #[must_use]
-    pub fn unbind(&self) -> Plan {
-        let mut plan = Plan::default();
+    pub fn unbind(&self) -> ChangeList {
+        let mut change_list = ChangeList::default();
         if self.is_taken_over() {
-            return plan;
+            return change_list;
         }
         let source = Destination::Queue(self.source.to_owned());
         let recorded = self.inventory.get(&ObjectKey::Queue(self.source.to_owned()));
@@ -159,13 +159,13 @@ impl Removal<'_> {
         for (binding, record) in self.recorded_bindings() {
             let ours = record.state != RecordState::Adopted || self.delete_adopted || source_goes;
             if ours && self.observed.has_binding(&binding) {
-                plan.push(Stage::Unbind, Step::Unbind(binding));
+                change_list.push(Stage::Unbind, Step::Unbind(binding));
             }
         }
         for binding in self.diverted() {
-            plan.push(Stage::Unbind, Step::Unbind(binding.clone()));
+            change_list.push(Stage::Unbind, Step::Unbind(binding.clone()));
         }
-        plan
+        change_list
     }
 
     /// The exchange that diverts messages while the work queue is recreated.
@@ -183,12 +183,12 @@ impl Removal<'_> {
     /// Restores the user's bindings if a removal can't continue. They route to the work queue or, if a recreation has
     /// deleted it, to its temporary queue.
     #[must_use]
-    pub fn rebind(&self) -> Plan {
-        let mut plan = Plan::default();
+    pub fn rebind(&self) -> ChangeList {
+        let mut change_list = ChangeList::default();
         let has_source = self.observed.queues.contains_key(self.source);
         let destination =
             if has_source { Some(Destination::Queue(self.source.to_owned())) } else { self.diversion() };
-        let Some(destination) = destination.filter(|_| !self.is_taken_over()) else { return plan };
+        let Some(destination) = destination.filter(|_| !self.is_taken_over()) else { return change_list };
         // Both routes then end in the work queue, which gets one copy.
         let rejoining = self
             .diversion()
@@ -200,26 +200,26 @@ impl Removal<'_> {
         let wanted = rejoining.into_iter().map(|binding| (Stage::Return, binding));
         for (stage, binding) in wanted.chain(inflow.map(|binding| (Stage::UserBinding, binding))) {
             if !self.observed.has_binding(&binding) && self.observed.exchanges.contains_key(&binding.source) {
-                plan.push(stage, Step::Bind(binding));
+                change_list.push(stage, Step::Bind(binding));
             }
         }
-        plan
+        change_list
     }
 
     /// Deletes all objects that the pipeline owns: bindings first, then queues and exchanges, and policies last.
     #[must_use]
-    pub fn delete(&self) -> Plan {
-        let mut plan = self.unbind();
-        self.delete_policies(&mut plan);
-        self.delete_queues(&mut plan);
-        self.delete_exchanges(&mut plan);
-        plan.sort();
-        plan
+    pub fn delete(&self) -> ChangeList {
+        let mut change_list = self.unbind();
+        self.delete_policies(&mut change_list);
+        self.delete_queues(&mut change_list);
+        self.delete_exchanges(&mut change_list);
+        change_list.sort();
+        change_list
     }
 
     /// A policy is deleted after the queue that it protects. The policy of a work queue that is kept is deleted first:
     /// while it exists, the queue dead-letters to the pipeline's objects.
-    fn delete_policies(&self, plan: &mut Plan) {
+    fn delete_policies(&self, change_list: &mut ChangeList) {
         if self.is_taken_over() {
             return;
         }
@@ -230,25 +230,25 @@ impl Removal<'_> {
             if self.observed.policy(name).is_some() {
                 let first = source_stays && *name == of_source;
                 let stage = if first { Stage::RemoveSource } else { Stage::RemovePolicy };
-                plan.push(stage, Step::ClearPolicy(name.clone()));
+                change_list.push(stage, Step::ClearPolicy(name.clone()));
             }
         }
     }
 
-    fn delete_queues(&self, plan: &mut Plan) {
+    fn delete_queues(&self, change_list: &mut ChangeList) {
         let going: BTreeSet<&str> = self.queues().into_iter().collect();
         for &name in &going {
             let stage = if name == self.source { Stage::RemoveSource } else { Stage::RemoveQueue };
-            plan.push(stage, Step::DeleteQueue(name.to_owned()));
+            change_list.push(stage, Step::DeleteQueue(name.to_owned()));
         }
         for key in self.inventory.keys() {
             if matches!(key, ObjectKey::Queue(name) if !going.contains(name.as_str())) {
-                self.unmark(plan, &Destination::Queue(key.name().to_owned()));
+                self.unmark(change_list, &Destination::Queue(key.name().to_owned()));
             }
         }
     }
 
-    fn delete_exchanges(&self, plan: &mut Plan) {
+    fn delete_exchanges(&self, change_list: &mut ChangeList) {
         let deletable = self.inventory.iter().filter_map(|(key, record)| match key {
             ObjectKey::Exchange(name) if self.observed.exchanges.contains_key(name) => {
                 self.deletes(&Destination::Exchange(name.clone()), record.state).then_some(name.as_str())
@@ -267,22 +267,22 @@ impl Removal<'_> {
                     _ => None,
                 })
                 .collect(),
-            bindings: unbound(plan),
+            bindings: unbound(change_list),
         };
         let held = going.held();
         for key in self.inventory.keys() {
             let ObjectKey::Exchange(name) = key else { continue };
             if going.exchanges.contains(name.as_str()) && !held.contains(name.as_str()) {
-                plan.push(Stage::RemoveExchange, Step::DeleteExchange(name.clone()));
+                change_list.push(Stage::RemoveExchange, Step::DeleteExchange(name.clone()));
             } else {
-                self.unmark(plan, &Destination::Exchange(name.clone()));
+                self.unmark(change_list, &Destination::Exchange(name.clone()));
             }
         }
     }
 
-    fn unmark(&self, plan: &mut Plan, object: &Destination) {
+    fn unmark(&self, change_list: &mut ChangeList, object: &Destination) {
         for marker in markers_of(self.observed, object, self.identity) {
-            plan.push(Stage::RemoveExchange, Step::Unmark(marker.clone()));
+            change_list.push(Stage::RemoveExchange, Step::Unmark(marker.clone()));
         }
     }
 
@@ -294,8 +294,8 @@ impl Removal<'_> {
     }
 }
 
-fn unbound(plan: &Plan) -> Vec<Binding> {
-    let steps = plan.steps.iter();
+fn unbound(change_list: &ChangeList) -> Vec<Binding> {
+    let steps = change_list.steps.iter();
     steps
         .filter_map(|planned| match &planned.step {
             Step::Unbind(binding) => Some(binding.clone()),

@@ -3,13 +3,12 @@
 
 use std::cmp::Reverse;
 
-use super::auxiliary;
 use super::desired::{Desired, QueuePurpose};
 use super::diff::Diff;
 use super::model::ObjectKey;
-use super::names;
 use super::observed::{Observed, ObservedQueue};
 use super::temporary_queues::{HoldingQueueKind, has_replacement_queue, holding_queue_kind};
+use super::{auxiliary, names};
 
 /// A queue that the specification does not ask for any more.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +26,7 @@ pub struct RetiredQueue {
 /// The retired queues that exist, the fullest first. Auxiliary queues are left out, because they hold only copies.
 #[must_use]
 pub fn list(comparison: &Diff, observed: &Observed) -> Vec<RetiredQueue> {
-    let Diff { desired, inventory, plan, recreates, .. } = comparison;
+    let Diff { desired, inventory, change_list, recreates, .. } = comparison;
     let is_wanted = |name: &str| desired.queues.iter().any(|queue| queue.queue.name == name);
     let retired = inventory.keys().filter_map(|key| {
         let ObjectKey::Queue(name) = key else { return None };
@@ -38,7 +37,7 @@ pub fn list(comparison: &Diff, observed: &Observed) -> Vec<RetiredQueue> {
         let role = role(desired, name, found);
         let is_emptied = (*recreates && has_replacement_queue(&desired.queues, observed, name))
             || matches!(role, QueuePurpose::Retry { .. })
-            || plan.moves.iter().any(|moved| moved.from == *name);
+            || change_list.moves.iter().any(|moved| moved.from == *name);
         let has_messages = found.totals.messages.is_some_and(|count| count > 0);
         let strands_messages = has_messages && !is_emptied;
         Some(RetiredQueue { role, name: name.clone(), ready: found.totals.ready, strands_messages })

@@ -22,8 +22,8 @@ use super::model::{Destination, ObjectKey, Queue};
 use super::names;
 use super::observed::{BrokerFacts, Observed};
 use super::ownership::{Inventory, RecordState, marker_ownership};
-use super::plan::Move;
 use super::validate::Pipeline;
+use crate::change_list::Move;
 
 /// The number of temporary queue names to try. An edit may arrive while the previous edit's temporary queue, which has
 /// other settings, still holds messages.

@@ -7,9 +7,9 @@ use super::desired::Desired;
 use super::model::{Binding, Destination};
 use super::names::OWNER_EXCHANGE;
 use super::observed::Observed;
-use super::plan::{Plan, Step};
 use super::uses;
 use super::validate::Pipeline;
+use crate::change_list::{ChangeList, Step};
 
 /// An exchange and a queue with unlisted bindings between them, and whether these were deleted with the queue.
 pub type UnlistedRoutes = BTreeMap<(String, String), bool>;
@@ -49,8 +49,8 @@ pub fn is_bound(exchange: &str, queue: &str, observed: &Observed) -> bool {
 /// Whether a change list shows that a queue was deleted: it declares the queue, or restores its ownership marker,
 /// which is a binding too.
 #[must_use]
-pub fn are_lost(queue: &str, plan: &Plan) -> bool {
-    plan.steps.iter().any(|planned| match &planned.step {
+pub fn are_lost(queue: &str, change_list: &ChangeList) -> bool {
+    change_list.steps.iter().any(|planned| match &planned.step {
         Step::CreateQueue { queue: declared, .. } => declared.name == queue,
         Step::Mark(marker) => matches!(&marker.destination, Destination::Queue(name) if name == queue),
         _ => false,

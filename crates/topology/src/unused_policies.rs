@@ -3,15 +3,16 @@
 use super::effective::exact_name;
 use super::model::Policy;
 use super::observed::Observed;
-use super::plan::{Plan, PlannedStep, Step};
+use crate::change_list::{ChangeList, StagedStep, Step};
 
-impl Plan {
+impl ChangeList {
     /// The policies whose queue does not exist yet, or is deleted before them.
     #[must_use]
     pub fn find_unused_policies(&self, observed: &Observed) -> Vec<String> {
         let is_absent = |policy: &Policy, is_removal: bool| {
             exact_name(&policy.pattern).is_some_and(|queue| {
-                let is_deleted = |planned: &PlannedStep| matches!(&planned.step, Step::DeleteQueue(name) if *name == queue);
+                let is_deleted =
+                    |planned: &StagedStep| matches!(&planned.step, Step::DeleteQueue(name) if *name == queue);
                 !observed.queues.contains_key(&queue) || (is_removal && self.steps.iter().any(is_deleted))
             })
         };

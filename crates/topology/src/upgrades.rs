@@ -6,9 +6,9 @@ use super::effective::Subject;
 use super::model::{Arg, Args, Policy, QueueType};
 use super::observed::BrokerFacts;
 use super::ownership::is_policy_of;
-use super::plan::Stage;
 use super::spec::SettingsSpec;
 use super::versions::is_mirroring_key;
+use crate::change_list::Stage;
 
 const LIMIT: &str = "delivery-limit";
 const LIMIT_ARGUMENT: &str = "x-delivery-limit";

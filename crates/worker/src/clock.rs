@@ -1,21 +1,26 @@
 //! The time of a run.
 
 use jiff::Timestamp;
-use redrive_replay::time::TimestampExt;
+use redrive_dead_letter::time::TimestampExt;
 use tokio::time::Instant;
 
-#[cfg(not(test))]
-pub(crate) fn now() -> Timestamp {
-    Timestamp::now()
+/// The time at which [`follow_runtime`] was first called.
+#[cfg(feature = "test-util")]
+static ORIGIN: std::sync::OnceLock<(Timestamp, std::time::Instant)> = std::sync::OnceLock::new();
+
+/// Lets [`now`] follow the runtime's clock, which a test can pause, for the rest of this process.
+#[cfg(feature = "test-util")]
+pub fn follow_runtime() {
+    ORIGIN.get_or_init(|| (Timestamp::now(), std::time::Instant::now()));
 }
 
-/// Follows the runtime's clock, which a test can pause.
-#[cfg(test)]
-pub(crate) fn now() -> Timestamp {
-    static ORIGIN: std::sync::LazyLock<(Timestamp, std::time::Instant)> =
-        std::sync::LazyLock::new(|| (Timestamp::now(), std::time::Instant::now()));
-    let now = Instant::now().into_std();
-    ORIGIN.0 + now.saturating_duration_since(ORIGIN.1) - ORIGIN.1.saturating_duration_since(now)
+pub fn now() -> Timestamp {
+    #[cfg(feature = "test-util")]
+    if let Some(&(time, instant)) = ORIGIN.get() {
+        let now = Instant::now().into_std();
+        return time + now.saturating_duration_since(instant) - instant.saturating_duration_since(now);
+    }
+    Timestamp::now()
 }
 
 /// A monotonic wall clock: it reads the system time once, and counts from there.

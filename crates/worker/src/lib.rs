@@ -12,17 +12,15 @@
 //! A run that has ended never starts again. A worker that is stopped leaves nothing unacknowledged, and the next one
 //! continues from the last checkpoint. The caller decides whether a replay may run.
 
-pub(crate) mod audit;
-pub(crate) mod clock;
-pub(crate) mod keys;
-pub(crate) mod plan;
+pub mod audit;
+pub mod clock;
+pub mod keys;
+pub mod plan;
 mod report;
 mod run;
-pub(crate) mod store;
-pub(crate) mod survey;
-pub(crate) mod transfer;
+pub mod store;
+pub mod survey;
+pub mod transfer;
 
-pub(crate) use self::plan::WorkerPlan;
-pub(crate) use self::run::{
-    JointPlan, JointRun, MAX_JOINT_PARTS, WorkerEnd, WorkerError, end_without_run, work,
-};
+pub use self::plan::WorkerPlan;
+pub use self::run::{JointPlan, JointRun, MAX_JOINT_PARTS, WorkerEnd, WorkerError, end_without_run, work};

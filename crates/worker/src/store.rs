@@ -3,12 +3,11 @@
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use redrive_replay::settings::ReplayControls;
-
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{ProgressOutcome, ReplayProgress};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{ProgressOutcome, ReplayProgress};
 
 /// The state of one replay that outlasts its workers.
-pub(crate) trait ReplayStore: Send + Sync {
+pub trait ReplayStore: Send + Sync {
     /// What earlier workers have saved.
     fn saved_progress(&self) -> ReplayProgress;
 
@@ -21,11 +20,11 @@ pub(crate) trait ReplayStore: Send + Sync {
 
 #[derive(Debug, thiserror::Error)]
 #[error("the progress can't be written: {0}")]
-pub(crate) struct StoreError(#[source] pub(crate) Box<dyn std::error::Error + Send + Sync>);
+pub struct StoreError(#[source] pub Box<dyn std::error::Error + Send + Sync>);
 
 /// What users and policies require of a worker.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Directive {
+pub enum Directive {
     /// Continue with these controls, which may require a pause.
     Go(ReplayControls),
     /// Send the test messages now, if the replay guard has paused the run.
@@ -36,13 +35,13 @@ pub(crate) enum Directive {
 
 /// A request to end the run early, with the reason and the message for its result.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RequestedEnd {
-    pub(crate) reason: ReplayReason,
-    pub(crate) why: String,
+pub struct RequestedEnd {
+    pub reason: ReplayReason,
+    pub why: String,
 }
 
 impl RequestedEnd {
-    pub(crate) fn to_outcome(&self) -> ProgressOutcome {
+    pub fn to_outcome(&self) -> ProgressOutcome {
         ProgressOutcome::new(self.reason, &self.why)
     }
 }

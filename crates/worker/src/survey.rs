@@ -1,38 +1,38 @@
 //! Counts the causes of a whole queue, for the operator's surveys and the overview.
 
-use redrive_replay::cause::message_statistics::MessageStatistics;
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::rewrite::last_replay;
-use redrive_replay::framework::FrameworkTable;
+use redrive_brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
+use redrive_dead_letter::cause::message_statistics::MessageStatistics;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::last_replay;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
-use redrive_replay::message::Message;
 use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
 
 use super::clock;
-use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
 
 /// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
-pub(crate) const MAX_MESSAGES: u64 = 20_000;
+pub const MAX_MESSAGES: u64 = 20_000;
 const MAX_MEBIBYTES: i64 = 128;
 const SAMPLE_MESSAGES: u64 = 2_000;
 const SAMPLE_BYTES: u64 = 16 << 20;
 
-pub(crate) struct SurveyCounter {
+pub struct SurveyCounter {
     queues: PipelineQueues,
-    pub(crate) frameworks: FrameworkTable,
-    pub(crate) statistics: MessageStatistics,
+    pub frameworks: FrameworkTable,
+    pub statistics: MessageStatistics,
     /// Excludes the messages of other work queues.
-    pub(crate) messages: u64,
+    pub messages: u64,
     /// Messages whose work queue is unknown.
-    pub(crate) unknown: u64,
+    pub unknown: u64,
     /// Counts only the messages of this replay, which is named as `namespace/name`.
-    pub(crate) moved_by: Option<String>,
+    pub moved_by: Option<String>,
 }
 
 /// Counts all messages of these queues. Of a large queue it reads a sample, if that keeps the queue's order.
-pub(crate) async fn count_causes(
+pub async fn count_causes(
     dlq: &dyn DeadLetterQueue,
     bytes: Option<i64>,
     queues: &PipelineQueues,
@@ -70,7 +70,7 @@ fn too_large() -> ScanError {
 }
 
 /// Refuses a large queue, because a partial read can reorder it. `bytes` is the queue's size.
-pub(crate) async fn scan_small_queue(
+pub async fn scan_small_queue(
     dlq: &dyn DeadLetterQueue,
     bytes: Option<i64>,
     counter: SurveyCounter,
@@ -84,7 +84,7 @@ pub(crate) async fn scan_small_queue(
 
 impl SurveyCounter {
     /// `queues` must include the routes.
-    pub(crate) fn new(queues: PipelineQueues, frameworks: FrameworkTable) -> Self {
+    pub fn new(queues: PipelineQueues, frameworks: FrameworkTable) -> Self {
         let context = FailureContext { queues: &queues, frameworks: &frameworks };
         let statistics = MessageStatistics::for_queue(context, &[], clock::now());
         Self { queues, frameworks, statistics, messages: 0, unknown: 0, moved_by: None }

@@ -4,7 +4,7 @@ use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::api::PostParams;
 use kube::{Api, Client};
 
-use super::error::ActionError;
+use crate::actions::error::ActionError;
 
 /// The Kubernetes user that the team console impersonates.
 pub(crate) const CONSOLE_USER: &str = "redrive:console";

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
+use redrive_resources::{Broker, RetryPipeline};
 
 use super::cluster::Connected;
-use super::error::{ActionError, chain};
+use crate::actions::error::{ActionError, chain};
 use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError, external_id};
 use crate::kubernetes::cluster_id::default_cluster_id;
 use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_any_endpoint};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
-use crate::resources::{Broker, RetryPipeline};
 
 /// For code that only passes an endpoint on.
-pub(crate) type BrokerEndpoint = crate::brokers::endpoint::BrokerEndpoint;
+pub(crate) type BrokerEndpoint = redrive_brokers::endpoint::BrokerEndpoint;
 
 /// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user, and
 /// for an AWS role those of the caller, whom the role does not trust.

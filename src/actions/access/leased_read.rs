@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::brokers::interface::Capabilities;
+use redrive_brokers::interface::Capabilities;
 
 /// A full batch of ten takes one request to receive, and one to release.
 const MESSAGES_PER_REQUEST: u64 = 5;

@@ -11,7 +11,7 @@ use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 
 use super::cluster::Connected;
-use super::error::ActionError;
+use crate::actions::error::ActionError;
 
 /// The maximum number of namespaces that are read in parallel.
 const PARALLEL_LISTS: usize = 8;

@@ -1,18 +1,18 @@
 //! Errors for a pipeline, a vhost or a queue that does not exist, with the nearest name.
 
 use kube::ResourceExt;
+use redrive_brokers::interface::{Broker, BrokerError};
+use redrive_resources::RetryPipeline;
 
 use super::cluster::Connected;
-use super::error::ActionError;
 use super::list;
-use crate::brokers::interface::{Broker, BrokerError};
-use crate::resources::RetryPipeline;
+use crate::actions::error::ActionError;
 
 /// The minimum similarity of a suggested name, from 0 to 1.
 const MIN_SIMILARITY: f64 = 0.6;
 
 /// The suffix `: did you mean …?` for an error message. Empty if no name is similar.
-pub(super) fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = String>) -> String {
+pub(in crate::actions) fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = String>) -> String {
     let wanted = wanted.to_lowercase();
     let rated = names
         .into_iter()

@@ -15,18 +15,18 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::ListParams;
 use kube::core::Selector;
 use kube::{Api, ResourceExt};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::interface::{Broker, BrokerError, ScanError};
+use redrive_brokers::rabbitmq::connection::BrokerAddress;
+use redrive_brokers::rabbitmq::{Endpoint, Management};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::cluster::Connected;
-use super::error::ActionError;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::{Broker, BrokerError, ScanError};
-use crate::brokers::rabbitmq::connection::BrokerAddress;
-use crate::brokers::rabbitmq::{Endpoint, Management};
+use crate::actions::error::ActionError;
 
 /// How long a direct connection may take before the port is forwarded.
 const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -5,25 +5,25 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use kube::api::ListParams;
-use redrive_replay::dead_letter::failure::{Failure, FailureContext};
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::trace_link::TraceUrl;
-use redrive_replay::framework::FrameworkTable;
+use redrive_brokers::interface::{
+    Broker, BrokerError, DeadLetterQueue, LockPolicy, OpenOptions, QueueLock, ScanError,
+};
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::key::{KeyLocation, WantedKey};
 use redrive_replay::inspection::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
-use redrive_replay::message::Message;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, MessageKey, MissingSettings, PolicyNeed, ReplayFrom, RetryPipeline};
 use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 
 use super::cluster::Connected;
-use super::error::ActionError;
 use super::leased_read::permit_read;
-use crate::brokers::interface::{
-    Broker, BrokerError, DeadLetterQueue, LockPolicy, OpenOptions, QueueLock, ScanError,
-};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, MessageKey, MissingSettings, PolicyNeed, ReplayFrom, RetryPipeline};
+use crate::actions::error::ActionError;
 
 /// How long a reader waits for the lock before it reports the wait.
 const SILENT_WAIT: Duration = Duration::from_secs(2);

@@ -5,10 +5,10 @@ use k8s_openapi::api::authorization::v1::{
 };
 use kube::api::PostParams;
 use kube::{Api, Resource};
+use redrive_resources::DlqReplay;
 
 use super::cluster::Connected;
-use super::error::ActionError;
-use crate::resources::DlqReplay;
+use crate::actions::error::ActionError;
 
 /// Whether the user has a verb on the replays of the namespace, or on the one with this name.
 pub(crate) async fn is_permitted(

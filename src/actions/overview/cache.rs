@@ -8,9 +8,8 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use parking_lot::Mutex;
+use redrive_worker::clock::now;
 use tokio::time::Instant;
-
-use crate::replay_worker::clock::now;
 
 /// A request is followed by a pause of this multiple of its duration, up to `MAX_PAUSE`.
 const PAUSE_FACTOR: u32 = 4;

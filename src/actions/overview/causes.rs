@@ -15,11 +15,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::dead_letter::pipeline_queues::DeadLetterQueueUse;
+use redrive_brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
+use redrive_dead_letter::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::pipeline_queues::DeadLetterQueueUse;
 use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_resources::{DeadLetterSurvey, RetryPipeline, timestamp};
 use redrive_topology::read_safety::ReaderOptions;
+use redrive_worker::clock::now;
+use redrive_worker::survey::{SurveyCounter, count_causes};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
@@ -28,12 +32,8 @@ use tokio_util::task::TaskTracker;
 use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt};
 use super::rows::{CauseLine, CauseList, DataAge};
 use super::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE};
-use crate::actions::leased_read::{UnrequestedRead, permit_read};
-use crate::actions::port_forward::ReachedBroker;
-use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
-use crate::replay_worker::clock::now;
-use crate::replay_worker::survey::{SurveyCounter, count_causes};
-use crate::resources::{DeadLetterSurvey, RetryPipeline, timestamp};
+use crate::actions::access::leased_read::{UnrequestedRead, permit_read};
+use crate::actions::access::port_forward::ReachedBroker;
 
 pub(crate) const MAX_CAUSES: usize = 10;
 /// More than one, so that a long read delays no other queue.

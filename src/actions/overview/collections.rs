@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use redrive_brokers::interface::Broker;
+use redrive_resources::conditions::PipelineCondition;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
@@ -12,9 +14,7 @@ use super::cache::{AnswerCache, OverviewAttempt};
 use super::full_name;
 use super::rows::{DeadLetterOverview, DroppingQueue, NO_ANSWER, PipelineRow};
 use super::watched_broker::{PARALLEL_REQUESTS, REQUEST_PAUSE, in_turn};
-use crate::actions::collection::{CollectionReport, NoteLevel};
-use crate::brokers::interface::Broker;
-use crate::resources::conditions::PipelineCondition;
+use crate::actions::read::collection::{CollectionReport, NoteLevel};
 
 /// The reports of one broker.
 pub(super) struct CollectionReader {

@@ -6,20 +6,21 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use kube::{Client, ResourceExt};
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_resources::RetryPipeline;
 use redrive_topology::rights::UsedName;
 use tokio::sync::Semaphore;
 
 use super::cache::{AnswerCache, OverviewAttempt};
 use super::rows::NO_ANSWER;
 use super::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE, WatchedBroker, in_turn};
-use crate::actions::cluster::Connected;
-use crate::actions::credentials::{self, BrokerEndpoint};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials;
+use crate::actions::access::credentials::BrokerEndpoint;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::error::ActionError;
-use crate::actions::port_forward::ReachedBroker;
-use crate::actions::retries::RetryCountError;
+use crate::actions::read::retries::RetryCountError;
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
-use crate::resources::RetryPipeline;
 
 /// The maximum number of different credentials that one overview uses.
 const MAX_BROKERS: usize = 50;

@@ -5,7 +5,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use kube::ResourceExt;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_resources::{DlqReplay, RetryPipeline};
 use redrive_topology::routes::notes::list_names;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -21,10 +22,9 @@ use super::recent_errors::RecentErrorReader;
 use super::rows::{DeadLetterOverview, OmissionReasons, PipelineRow};
 use super::watched_broker::WatchedBroker;
 use super::{full_name, retain_open};
-use crate::actions::collection::CollectionReport;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::error::ActionError;
-use crate::actions::port_forward::ReachedBroker;
-use crate::resources::{DlqReplay, RetryPipeline};
+use crate::actions::read::collection::CollectionReport;
 
 /// The maximum number of pipelines whose messages one overview reads.
 const MAX_READ_PIPELINES: usize = 10;

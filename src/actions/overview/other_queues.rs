@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use redrive_brokers::interface::DiscoveredQueue;
 use redrive_topology::routes::notes::list_names;
 
 use super::cache::OverviewAttempt;
@@ -9,7 +10,6 @@ use super::connections::{LiveAccess, TenantScope};
 use super::pipelines::CountedPipeline;
 use super::rows::DeadLetterOverview;
 use super::watched_broker::{WatchedBroker, value_of};
-use crate::brokers::interface::DiscoveredQueue;
 
 /// The id or else the address of a broker, and a vhost.
 type VhostIdentity<'a> = (&'a str, String);

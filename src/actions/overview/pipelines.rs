@@ -6,6 +6,7 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use redrive_replay::inspection::depth_trend::DepthTrend;
 use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_resources::{QueueDepth, QueueRole, RetryPipeline};
 
 use super::cache::OverviewAttempt;
 use super::causes::{CauseRead, CauseReadError, list_of_survey};
@@ -13,10 +14,9 @@ use super::connections::{LiveAccess, LiveCountError, PipelineConnection};
 use super::dead_letter_queue;
 use super::rows::{DataAge, PipelineRow};
 use super::watched_broker::{LiveDepth, value_of};
+use crate::actions::access::leased_read::permit_read;
 use crate::actions::error::ActionError;
-use crate::actions::leased_read::permit_read;
-use crate::actions::retries::{RetryCount, shows_all_failures};
-use crate::resources::{QueueDepth, QueueRole, RetryPipeline};
+use crate::actions::read::retries::{RetryCount, shows_all_failures};
 
 /// How old the count of a quorum queue can be.
 const COUNT_DELAY: SignedDuration = SignedDuration::from_secs(5);

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use jiff::SignedDuration;
-use redrive_replay::cause::row::{CauseRow, SeenPeriod};
+use redrive_dead_letter::cause::row::{CauseRow, SeenPeriod};
+use redrive_resources::{RecentCause, RetryPipeline};
 
 use super::cache::{AnswerCache, OverviewAttempt};
 use super::watched_broker::REQUEST_PAUSE;
-use crate::actions::port_forward::ReachedBroker;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::kubernetes::recent_errors::read_recent_errors;
-use crate::resources::{RecentCause, RetryPipeline};
 
 /// By the UID of the pipeline. A failed read has no rows.
 pub(super) struct RecentErrorReader(AnswerCache<Option<String>, Vec<CauseRow>>);

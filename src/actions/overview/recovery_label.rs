@@ -1,6 +1,6 @@
 //! The state of recovery in the words that commands, the console and the runbooks share.
 
-use crate::resources::{RecoveryState, RecoveryStatus};
+use redrive_resources::{RecoveryState, RecoveryStatus};
 
 /// Two or three words for the state and its reason.
 pub(crate) fn recovery_label(status: &RecoveryStatus) -> &'static str {

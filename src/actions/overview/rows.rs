@@ -6,18 +6,18 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
-use redrive_replay::cause::activity::{CauseActivity, describe_age};
-use redrive_replay::cause::row::{CauseRow, percent};
+use redrive_brokers::interface::{BrokerError, DiscoveredQueue};
+use redrive_dead_letter::cause::activity::{CauseActivity, describe_age};
+use redrive_dead_letter::cause::row::{CauseRow, percent};
 use redrive_replay::inspection::depth_trend::DepthTrend;
+use redrive_resources::{DlqReplay, RetryPipeline};
 use redrive_topology::routes::notes::list_names;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
-use crate::actions::collection::CollectionReport;
-use crate::actions::expiry::{NextExpiry, describe_bound};
-use crate::actions::retries::RetryCount;
-use crate::brokers::interface::{BrokerError, DiscoveredQueue};
-use crate::resources::{DlqReplay, RetryPipeline};
+use crate::actions::read::collection::CollectionReport;
+use crate::actions::read::expiry::{NextExpiry, describe_bound};
+use crate::actions::read::retries::RetryCount;
 
 /// For how long an answer of the broker counts as live.
 const LIVE_FOR: SignedDuration = SignedDuration::from_secs(10);

@@ -6,22 +6,22 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use kube::ResourceExt;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::message::{Message, MessageOrigin, Outgoing, Properties};
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::interface::{Broker, BrokerError, OpenOptions};
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_dead_letter::message::{Message, MessageOrigin, Outgoing, Properties};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_topology::read_safety::ReaderOptions;
+use redrive_worker::clock::now;
+use redrive_worker::survey::SurveyCounter;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::*;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::error::ActionError;
-use crate::actions::port_forward::ReachedBroker;
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::{Broker, BrokerError, OpenOptions};
-use crate::brokers::memory::MemoryBroker;
-use crate::brokers::rabbitmq::Endpoint;
-use crate::replay_worker::clock::now;
-use crate::replay_worker::survey::SurveyCounter;
+use crate::internal_tests::memory_broker::MemoryBroker;
 
 const WAIT: Duration = Duration::from_secs(1);
 /// The broker of this namespace never answers.
@@ -325,7 +325,7 @@ async fn messages_on_another_host_are_counted_and_not_read() {
 async fn pipeline_whose_consumers_requeue_in_a_loop_is_failing_and_comes_first() {
     let mut incident = Incident::new(&["carts", "orders"]);
     let conditions = &mut incident.pipelines[1].status.as_mut().unwrap().conditions;
-    crate::resources::conditions::put(
+    redrive_resources::conditions::put(
         conditions,
         "ConsumersHealthy",
         "False",

@@ -8,17 +8,17 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use parking_lot::Mutex;
+use redrive_brokers::interface::{Broker, BrokerError, DiscoveredQueue, EarlierDepth};
 use redrive_replay::inspection::depth_trend::{DepthSample, DepthSeries, DepthTrend};
+use redrive_resources::RetryPipeline;
+use redrive_worker::clock::now;
 use tokio::sync::Semaphore;
 
 use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt};
 use super::rows::{DataAge, DeadLetterOverview, DroppingQueue, QueueOverviewRow, UnlistedVhost};
-use crate::actions::leased_read::BILLED_COUNT_PAUSE;
-use crate::actions::port_forward::ReachedBroker;
-use crate::actions::retries::{ApplicationRetryQueues, RetryCount, RetryCountError, count_retries};
-use crate::brokers::interface::{Broker, BrokerError, DiscoveredQueue, EarlierDepth};
-use crate::replay_worker::clock::now;
-use crate::resources::RetryPipeline;
+use crate::actions::access::leased_read::BILLED_COUNT_PAUSE;
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::read::retries::{ApplicationRetryQueues, RetryCount, RetryCountError, count_retries};
 
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
 /// The minimum pause of all other requests.

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use redrive_brokers::interface::{Broker, BrokerError, CollectorCounts};
 use redrive_replay::count::Count;
+use redrive_resources::RetryPipeline;
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
 use super::retries::count_consumer_retries;
-use crate::brokers::interface::{Broker, BrokerError, CollectorCounts};
-use crate::resources::RetryPipeline;
 
 const MAX_LISTED_SEQUENCES: usize = 10;
 
@@ -31,14 +31,14 @@ pub(crate) struct CollectionReport {
 /// The levels of notes in JSON output, in the order in which notes are listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum NoteLevel {
+pub(in crate::actions) enum NoteLevel {
     Warning,
     Unknown,
     Info,
 }
 
 impl NoteLevel {
-    pub(super) fn of(note: &Finding) -> Self {
+    pub(in crate::actions) fn of(note: &Finding) -> Self {
         if note.is_problem() {
             Self::Warning
         } else if note.code.is_inconclusive() {
@@ -175,7 +175,7 @@ impl CollectionReport {
         );
     }
 
-    pub(super) fn warn(&mut self, code: FindingCode, message: String) {
+    pub(in crate::actions) fn warn(&mut self, code: FindingCode, message: String) {
         self.notes.push(Finding::warning(code, message));
     }
 }

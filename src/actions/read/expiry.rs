@@ -5,7 +5,7 @@
 //! messages after three receives.
 
 use jiff::Timestamp;
-use redrive_replay::message::Message;
+use redrive_dead_letter::message::Message;
 use serde::Serialize;
 
 /// The earliest start of a retention period among the messages of a read, in milliseconds since 1970.
@@ -61,7 +61,7 @@ fn describe_period(seconds: u64, divide: fn(u64, u64) -> u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::sqs::format::{Arn, ReceivedMessage};
+    use redrive_dead_letter::sqs::format::{Arn, ReceivedMessage};
 
     use super::*;
 

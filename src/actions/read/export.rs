@@ -6,27 +6,27 @@ use std::sync::Arc;
 
 use k8s_openapi::jiff::Timestamp;
 use parking_lot::Mutex;
-use redrive_replay::cause::{Cause, CauseVariant};
-use redrive_replay::framework;
+use redrive_brokers::interface::{Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::framework;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
 use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
 use redrive_replay::inspection::search::{SearchGaps, TextSearch};
-use redrive_replay::keys::{OutdatedSelector, SharedHistory};
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::keys::{OutdatedSelector, SharedKeyRecords};
 use redrive_replay::selection::parsed::ParsedMessage;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use redrive_replay::settings::RunFence;
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{MAX_SELECTED_FINGERPRINTS, Selection};
+use redrive_worker::keys::{KeyRecordRead, scan_in_key_order};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::error::ActionError;
-use super::readable_queue::ReadableQueue;
-use crate::brokers::interface::{Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay_worker::keys::{HistoryRead, scan_in_key_order};
-use crate::resources::{MAX_SELECTED_FINGERPRINTS, Selection};
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::error::ActionError;
 
 /// The maximum number of omitted headers that a summary names.
 const MAX_OMITTED: usize = 10;
@@ -138,7 +138,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         open: &dyn DeadLetterQueue,
         scan_limit: u64,
         stop: &CancellationToken,
-    ) -> Result<Option<SharedHistory>, ScanError> {
+    ) -> Result<Option<SharedKeyRecords>, ScanError> {
         // A search with a limit selects the records of a replay, which must be the earliest of their keys.
         let needs_order = self.search.is_some() && self.limit < u64::MAX && open.record_logs().is_some();
         if self.outdated == OutdatedSelector::Include && !needs_order {
@@ -149,8 +149,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         let selection = selection.with_frameworks(frameworks.clone());
         let fence = self.fence;
         let find_role = move |message: &mut Message| selection.role_of(message, fence);
-        let read = HistoryRead::new(frameworks.clone(), queues.work_queue.as_ref(), scan_limit, find_role);
-        let history = HistoryRead { selector: self.outdated, ..read }.run(open, stop).await?;
+        let read = KeyRecordRead::new(frameworks.clone(), queues.work_queue.as_ref(), scan_limit, find_role);
+        let history = KeyRecordRead { selector: self.outdated, ..read }.run(open, stop).await?;
         let unsupported = || ScanError::Failed("only Kafka shows which records are outdated".to_owned());
         if open.state().is_some() { history.ok_or_else(unsupported).map(Some) } else { Ok(None) }
     }
@@ -170,7 +170,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         let read = with_settled.as_ref().unwrap_or(&open);
         let export = async {
             let history = self.read_history(&**read, scan_limit, stop).await?;
-            self.selection = self.selection.with_history(history.clone());
+            self.selection = self.selection.with_key_records(history.clone());
             scan_in_key_order(&**read, history.as_ref(), scan_limit, stop, self).await
         };
         let export = Box::pin(export).await;

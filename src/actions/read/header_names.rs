@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::edit::is_managed_header;
-use redrive_replay::framework::{FrameworkTable, RowSuggestion};
-use redrive_replay::message::Message;
+use redrive_dead_letter::edit::is_managed_header;
+use redrive_dead_letter::framework::{FrameworkTable, RowSuggestion};
+use redrive_dead_letter::message::Message;
 
 const MAX_NAMES: usize = 100;
 const MAX_MESSAGES: u64 = 1_000;

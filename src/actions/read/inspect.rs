@@ -9,24 +9,26 @@ mod sample;
 use std::collections::HashMap;
 
 use jiff::Timestamp;
-use redrive_replay::cause::message_statistics::MessageStatistics;
-use redrive_replay::cause::{Cause, CauseVariant, cause_of_id};
-use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
-use redrive_replay::dead_letter::failure::Failure;
-use redrive_replay::dead_letter::rewrite::header::SUPERSEDED;
-use redrive_replay::dead_letter::trace_link::TraceUrl;
-use redrive_replay::framework;
+use redrive_brokers::interface::{Broker, MessageVisitor, ScanError};
+use redrive_dead_letter::broker_rules::{MissingTarget, missing_target};
+use redrive_dead_letter::cause::message_statistics::MessageStatistics;
+use redrive_dead_letter::cause::{Cause, CauseVariant, cause_of_id};
+use redrive_dead_letter::failure::Failure;
+use redrive_dead_letter::framework;
+use redrive_dead_letter::message::body::schema;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{Message, death};
+use redrive_dead_letter::rewrite::header::SUPERSEDED;
+use redrive_dead_letter::time::TimestampExt;
+use redrive_dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::{SearchGaps, SearchMatch, TextSearch};
 use redrive_replay::inspection::story::{CopyPlace, StoryEvidence};
-use redrive_replay::message::body::schema;
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::{Message, death};
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_replay::time::TimestampExt;
+use redrive_worker::clock;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
@@ -38,14 +40,12 @@ use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
 use super::collection::CollectionReport;
 use super::expiry::OldestSend;
-use super::readable_queue::ReadableQueue;
 use super::retries::{
     ApplicationRetries, RetryCount, count_consumer_retries, count_retries, needs_routes, shows_all_failures,
     unsearched_retries,
 };
 use super::story::add_copy;
-use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
-use crate::replay_worker::clock;
+use crate::actions::access::readable_queue::ReadableQueue;
 
 /// Bounds each count by cause id.
 const MAX_COUNTED_CAUSES: usize = 1_000;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::nats::format::{ConsumerName, may_name_failures};
+use redrive_brokers::interface::{Broker, DiscoveredQueue};
+use redrive_dead_letter::nats::format::{ConsumerName, may_name_failures};
 use serde_json::json;
 
-use super::error::ActionError;
-use super::missing::suggest_nearest;
-use crate::brokers::interface::{Broker, DiscoveredQueue};
+use crate::actions::access::missing::suggest_nearest;
+use crate::actions::error::ActionError;
 
 const MAX_PIPELINE_NAME: usize = 63;
 
@@ -114,8 +114,9 @@ async fn has_consumers(broker: &dyn Broker, stream: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use redrive_resources::RetryPipeline;
+
     use super::*;
-    use crate::resources::RetryPipeline;
 
     #[rstest::rstest]
     #[case("ORDERS_EU/billing", "orders-eu-billing.yaml")]

@@ -3,15 +3,15 @@
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use kube::api::PostParams;
 use kube::{Resource, ResourceExt};
-use sha2::{Digest, Sha256};
-
-use super::cluster::Connected;
-use super::error::ActionError;
-use super::patch_parameters;
-use crate::resources::RetryPipeline;
-use crate::resources::cause_notes::{
+use redrive_resources::RetryPipeline;
+use redrive_resources::cause_notes::{
     CauseNote, CauseNoteSet, CauseNoteSetSpec, MAX_NOTE_OWNER, MAX_NOTE_TEXT, MAX_NOTES,
 };
+use sha2::{Digest, Sha256};
+
+use crate::actions::access::cluster::Connected;
+use crate::actions::error::ActionError;
+use crate::actions::patch_parameters;
 
 /// An attempt fails only if another user's write has succeeded.
 const MAX_ATTEMPTS: usize = 20;
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn released_notes_deserialize_without_loss() {
         let stored: serde_json::Value =
-            serde_yaml::from_str(include_str!("../../tests/released/8379fc7/cause-notes.yaml")).unwrap();
+            serde_yaml::from_str(include_str!("../../../tests/released/8379fc7/cause-notes.yaml")).unwrap();
         let set: CauseNoteSet = serde_json::from_value(stored.clone()).unwrap();
         assert_eq!(serde_json::json!(set.spec), stored["spec"]);
     }

@@ -7,12 +7,12 @@ mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_replay::inspection::fill_level::FillLevel;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_resources::{QueueRole, RetryMode, RetryPipeline};
 
 pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues, count_consumer_retries};
 pub(crate) use self::waiting::{WaitingRead, read_waiting};
-use crate::resources::{QueueRole, RetryMode, RetryPipeline};
 
 /// Why the number of retrying messages is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,7 +34,7 @@ pub(crate) enum RetryCountError {
 pub(crate) type RetryCount = Result<u64, RetryCountError>;
 
 /// Whether any retry queues are the application's, so that only the routes show them.
-pub(super) fn needs_routes(pipeline: &RetryPipeline) -> bool {
+pub(in crate::actions) fn needs_routes(pipeline: &RetryPipeline) -> bool {
     pipeline.spec.mode() == RetryMode::None && pipeline.spec.has_external_dlq()
 }
 

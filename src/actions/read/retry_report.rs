@@ -1,20 +1,20 @@
 //! What the retrying messages of a DLQ show: since when they fail, their keys, what they have in common, and their errors.
 
 use jiff::Timestamp;
-use redrive_replay::cause::row::CauseRow;
+use redrive_brokers::interface::{Broker, MessageVisitor};
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::message::Message;
 use redrive_replay::inspection::coverage::ReadCoverage;
-use redrive_replay::message::Message;
+use redrive_resources::timestamp;
 use redrive_topology::pipeline::Tier;
+use redrive_worker::clock;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use super::inspect::{CauseReport, InspectRequest, InspectionCounter};
-use super::readable_queue::ReadableQueue;
 use super::retries::read_waiting;
-use crate::brokers::interface::{Broker, MessageVisitor};
+use crate::actions::access::readable_queue::ReadableQueue;
 use crate::kubernetes::recent_errors::{MAX_RECENT_CAUSES, read_recent_errors};
-use crate::replay_worker::clock;
-use crate::resources::timestamp;
 
 const MAX_NAMED: usize = 5;
 const MAX_COMMON: usize = 4;

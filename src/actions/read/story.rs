@@ -16,9 +16,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use redrive_brokers::interface::{Broker, RecordStream};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::inspection::story::{MessageStory, StoryEvidence, StoryState};
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_resources::MessageKey;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
@@ -26,11 +28,9 @@ pub(crate) use self::audit::AuditStreamGap;
 use self::collector::StoryCollector;
 pub(crate) use self::collector::add_copy;
 pub(crate) use self::files::default_directories;
-use super::cluster::Connected;
-use super::readable_queue::ReadableQueue;
 use super::retries::unsearched_retries;
-use crate::brokers::interface::{Broker, RecordStream};
-use crate::resources::MessageKey;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::readable_queue::ReadableQueue;
 
 /// The time for each place.
 const TIME_LIMIT: Duration = Duration::from_secs(20);
@@ -166,11 +166,11 @@ impl StoryReport {
 
 #[cfg(test)]
 mod tests {
+    use redrive_resources::RetryPipeline;
     use serde_json::json;
 
     use super::*;
-    use crate::brokers::memory::MemoryBroker;
-    use crate::resources::RetryPipeline;
+    use crate::internal_tests::memory_broker::MemoryBroker;
 
     #[tokio::test]
     async fn unreached_cluster_is_named_as_not_searched() {

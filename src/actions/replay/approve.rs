@@ -2,12 +2,12 @@
 
 use kube::ResourceExt;
 use kube::api::Patch;
+use redrive_resources::{Approval, DlqReplay, OidcAccount, ReplayPlan};
 use redrive_topology::finding::Severity;
 use serde_json::json;
 
-use super::cluster::{Connected, UNMAPPED_SUFFIX};
-use super::error::ActionError;
-use crate::resources::{Approval, DlqReplay, OidcAccount, ReplayPlan};
+use crate::actions::access::cluster::{Connected, UNMAPPED_SUFFIX};
+use crate::actions::error::ActionError;
 
 /// The maximum number of attempts to write an approval while other writers change the replay.
 const MAX_ATTEMPTS: u32 = 5;
@@ -70,7 +70,7 @@ pub(crate) async fn approve(
         require_unchanged(pending, &current)?;
         let metadata = json!({"resourceVersion": current.resource_version()});
         let patch = Patch::Merge(json!({"metadata": metadata, "spec": {"approval": approval}}));
-        match api.patch(&name, &super::patch_parameters(), &patch).await.map_err(ActionError::from) {
+        match api.patch(&name, &crate::actions::patch_parameters(), &patch).await.map_err(ActionError::from) {
             Err(ActionError::Conflict(_)) if attempt < MAX_ATTEMPTS => attempt += 1,
             result => return result,
         }

@@ -1,15 +1,15 @@
 //! Reads the audit records of a replay, from the audit stream and from its status, and the histories of pipelines.
 
 use kube::ResourceExt;
+use redrive_brokers::interface::RecordStream;
+use redrive_resources::replay_history::{FinishedReplay, ReplayHistory};
+use redrive_resources::{DlqReplay, ReplayProgress};
+use redrive_worker::audit::{AuditRecord, read_stream, stored_records};
 use serde::Serialize;
 
-use super::cluster::Connected;
-use super::error::ActionError;
-use super::list;
-use crate::brokers::interface::RecordStream;
-use crate::replay_worker::audit::{AuditRecord, read_stream, stored_records};
-use crate::resources::replay_history::{FinishedReplay, ReplayHistory};
-use crate::resources::{DlqReplay, ReplayProgress};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::list;
+use crate::actions::error::ActionError;
 
 /// How complete the records of a replay are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,17 +5,17 @@
 
 use std::time::Duration;
 
-use redrive_replay::cause::row::{CauseRow, SeenPeriod};
+use redrive_brokers::interface::{Broker, DeadLetterQueue};
+use redrive_dead_letter::cause::row::{CauseRow, SeenPeriod};
+use redrive_resources::{CauseCount, DlqReplaySpec, ReplayPlan, RetryPipeline};
 use redrive_topology::read_safety::ReaderOptions;
+use redrive_worker::survey::{SurveyCounter, scan_small_queue};
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::Connected;
-use super::credentials;
-use super::port_forward::ReachedBroker;
-use super::readable_queue::ReadableQueue;
-use crate::brokers::interface::{Broker, DeadLetterQueue};
-use crate::replay_worker::survey::{SurveyCounter, scan_small_queue};
-use crate::resources::{CauseCount, DlqReplaySpec, ReplayPlan, RetryPipeline};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials;
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::readable_queue::ReadableQueue;
 
 /// How long the texts may delay a plan or a result before their read begins.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -3,13 +3,13 @@
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{ListParams, Patch};
+use redrive_resources::annotations::{CHANGED_BY, TEST_NOW};
+use redrive_resources::{DlqReplay, RetryPipeline};
 use serde_json::json;
 
-use super::cluster::Connected;
-use super::error::ActionError;
-use super::missing::explain_pipeline;
-use crate::resources::annotations::{CHANGED_BY, TEST_NOW};
-use crate::resources::{DlqReplay, RetryPipeline};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::missing::explain_pipeline;
+use crate::actions::error::ActionError;
 
 /// A change to a replay that has not ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,5 +97,5 @@ pub(crate) async fn change(
         metadata["annotations"][TEST_NOW] = Timestamp::now().to_string().into();
     }
     let patch = Patch::Merge(json!({"metadata": metadata, "spec": spec}));
-    Ok(cluster.api().patch(&replay.name_any(), &super::patch_parameters(), &patch).await?)
+    Ok(cluster.api().patch(&replay.name_any(), &crate::actions::patch_parameters(), &patch).await?)
 }

@@ -4,12 +4,12 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::PostParams;
 use kube::core::Status;
+use redrive_resources::{DlqReplay, DlqReplaySpec, InvalidRun, ReplayFrom, RetryPipeline, Selection};
 use serde_json::json;
 
-use super::cluster::Connected;
-use super::error::ActionError;
-use super::missing::explain_pipeline;
-use crate::resources::{DlqReplay, DlqReplaySpec, InvalidRun, ReplayFrom, RetryPipeline, Selection};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::missing::explain_pipeline;
+use crate::actions::error::ActionError;
 
 /// The longest name of a DlqReplay.
 const MAX_NAME: usize = 63;

@@ -2,24 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::dead_letter::failure;
-use redrive_replay::edit::json_difference::{compact, differences};
-use redrive_replay::edit::{EditFailure, EditPreview, MessageEdit};
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::{Message, death, truncate};
+use redrive_brokers::interface::MessageVisitor;
+use redrive_dead_letter::edit::json_difference::{compact, differences};
+use redrive_dead_letter::edit::{EditFailure, EditPreview, MessageEdit};
+use redrive_dead_letter::failure;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{Message, death, truncate};
 use redrive_replay::selection::parsed::ParsedMessage;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer};
 use redrive_replay::settings::RunFence;
+use redrive_resources::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
 use serde_json::value::RawValue;
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::Connected;
-use super::credentials;
-use super::error::ActionError;
-use super::port_forward::ReachedBroker;
-use super::readable_queue::ReadableQueue;
-use crate::brokers::interface::MessageVisitor;
-use crate::resources::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials;
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::error::ActionError;
 
 const MAX_EXAMPLES: usize = 3;
 /// The maximum number of changes that are listed for one body.

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use redrive_replay::cause::Cause;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::{MessageVisitor, ScanError};
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::plan::messages::MAX_LISTED_MESSAGES;
+use redrive_resources::{DlqReplay, InvalidRun, RetryPipeline};
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::Connected;
-use super::credentials;
-use super::error::ActionError;
-use super::port_forward::ReachedBroker;
-use super::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::brokers::interface::{MessageVisitor, ScanError};
-use crate::resources::{DlqReplay, InvalidRun, RetryPipeline};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials;
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::readable_queue::{ReadableQueue, ReadableQueueError};
+use crate::actions::error::ActionError;
 
 /// How long the list may delay a prompt while another reader has the queue.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);

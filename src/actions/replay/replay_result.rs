@@ -1,8 +1,7 @@
 //! The figures of a replay's result, which the command and the console show.
 
-use redrive_replay::words::{BrokerWords, capitalized};
-
-use crate::resources::{DlqReplay, ReplayPlan, ReplaySummary};
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::{DlqReplay, ReplayPlan, ReplaySummary};
 
 /// A number of messages with its label.
 pub(crate) struct ResultFigure {

@@ -2,10 +2,9 @@
 
 use std::cmp::Reverse;
 
-use redrive_replay::words::{BrokerWords, capitalized};
-
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{CauseCount, CauseResult, DlqReplay, ReplayPlan, ReplaySummary, StayReason};
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{CauseCount, CauseResult, DlqReplay, ReplayPlan, ReplaySummary, StayReason};
 
 pub(crate) struct ResultView {
     /// In the order of the plan.
@@ -220,11 +219,11 @@ fn explain_staying(row: &ResultRow, summary: &ReplaySummary, words: BrokerWords)
 
 #[cfg(test)]
 mod tests {
+    use redrive_brokers::interface::Capabilities;
     use rstest::rstest;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::brokers::interface::Capabilities;
 
     const NAMES: [&str; 3] = ["ConnectionError", "KeyError", "ValueError"];
 
@@ -244,7 +243,7 @@ mod tests {
             let id = id.map(str::to_owned);
             json!(CauseResult { id, replayed, succeeded, committed, failed_again, errors: Vec::new() })
         };
-        let mut progress = json!(crate::resources::ReplayProgress::default());
+        let mut progress = json!(redrive_resources::ReplayProgress::default());
         progress["causes"] = Value::from_iter(ids.iter().copied().zip(results).map(to_result));
         progress["replayed"] = results.iter().map(|result| result[0]).sum::<i64>().into();
         let time = "2026-11-29T22:00:00Z";

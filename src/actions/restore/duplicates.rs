@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::MessageVisitor;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use tokio_util::sync::CancellationToken;
 
 use super::messages::RestoreTotals;
 use super::{CONNECTION_NAME, QueueRestore, RestoreError};
-use crate::brokers::interface::MessageVisitor;
 
 /// Bounds the time and the memory of the comparison.
 const SCAN_LIMIT: u64 = 100_000;

@@ -2,12 +2,11 @@
 
 use std::io;
 
-use redrive_replay::inspection::export::ExportLineError;
-use redrive_replay::message::fingerprint::Fingerprint;
-
-use crate::brokers::interface::{
+use redrive_brokers::interface::{
     BrokerError, ContentRefusal, QueueWriteError, ScanError, UnpublishableMessage,
 };
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_replay::inspection::export::ExportLineError;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestoreError {

@@ -6,9 +6,9 @@ use std::io::{self, BufRead, BufReader, Cursor, Read as _, Seek};
 use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
+use redrive_brokers::text_file;
 
 use crate::actions::input_file::{InputFileError, SizeLimit, read_bytes};
-use crate::brokers::text_file;
 
 /// The size limit for pipes and UTF-16 files, which are buffered in memory.
 const BUFFER_LIMIT: SizeLimit = SizeLimit { mebibytes: 256, explanation: ": save it as a file in UTF-8" };

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive_replay::dead_letter::rewrite::header::RESTORED_BY;
-use redrive_replay::dead_letter::{kept, relocate};
+use redrive_brokers::interface::{AppendedMessage, Capabilities, LoggedMessage, QueueWriter};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{Message, Properties, size};
+use redrive_dead_letter::rewrite::header::RESTORED_BY;
+use redrive_dead_letter::{kept, relocate};
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::{Message, Properties, size};
 
 use super::error::RestoreError;
 use super::file::ExportFile;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{AppendedMessage, Capabilities, LoggedMessage, QueueWriter};
+use crate::actions::access::readable_queue::ReadableQueue;
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
     64 bits, strings that are not UTF-8 become byte arrays, and a table whose only key is base64, timestamp or decimal \

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::words::BrokerWords;
-
-use crate::brokers::interface::WriteOutcome;
+use redrive_brokers::interface::WriteOutcome;
+use redrive_dead_letter::words::BrokerWords;
 
 pub(crate) struct RestoreProgress {
     pub(super) total: u64,
@@ -111,11 +110,11 @@ impl RestoreProgress {
 
 #[cfg(test)]
 mod tests {
+    use redrive_brokers::interface::Capabilities;
     use rstest::rstest;
 
     use super::WriteOutcome::{Absent, Confirmed, InDoubt};
     use super::*;
-    use crate::brokers::interface::Capabilities;
 
     #[test]
     fn continued_restore_skips_the_duplicates_too() {

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::{QueueLock, QueueRoom};
 use redrive_replay::exits::{
     ExitEffect, ExitQuery, MessageSize, OutgoingMessages, RunDepth, TargetExit, TargetPermit,
 };
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_resources::AcceptedLoss;
 use tokio::time::{Instant, sleep};
 
 use super::error::RestoreError;
 use super::messages::RestoreTotals;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{QueueLock, QueueRoom};
-use crate::resources::AcceptedLoss;
+use crate::actions::access::readable_queue::ReadableQueue;
 
 /// Until the statistics have caught up, a size can be unknown, or restored messages can count twice.
 const MAX_WAIT_FOR_ROOM: Duration = Duration::from_secs(20);

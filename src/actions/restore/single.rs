@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use serde::Deserialize;
 
 use super::error::RestoreError;

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use flate2::bufread::MultiGzDecoder;
+use redrive_brokers::text_file;
+use redrive_dead_letter::message::Message;
 use redrive_replay::inspection::export::{ExportReader, UnfinishedDiscard};
-use redrive_replay::message::Message;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use super::file::{ExportFile, GZIP_MAGIC};
 use super::messages::ExportMessages;
+use crate::actions::access::readable_queue::ReadableQueue;
 use crate::actions::input_file::{InputFileError, SizeLimit, read_limited};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::text_file;
 
 /// It applies before and after decompression.
 pub(crate) const UPLOAD_LIMIT: SizeLimit = SizeLimit { mebibytes: 16, explanation: ": use redrive restore" };

@@ -1,23 +1,23 @@
 //! `redrive approve`: shows the plan of another user's replay and approves it.
 
-use redrive_replay::cause::row::CauseRow;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_resources::{DlqReplaySpec, ReplayOperation};
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::Cluster;
-use super::confirm::ask;
-use super::output::OutputFormat;
 use super::replay::edit::print_examples;
 use super::replay::follow::{Screen, Until};
 use super::replay::listing::print_listing;
 use super::replay::{failed, text};
-use super::signals::stop_on_signals;
-use super::{CommandError, print};
-use crate::actions::approve::{self, PendingApproval};
-use crate::actions::cause_rows::read_pipeline_causes;
-use crate::actions::cluster::Connected;
-use crate::brokers::interface::Capabilities;
-use crate::cli::CommandOutcome;
-use crate::resources::{DlqReplaySpec, ReplayOperation};
+use crate::actions::access::cluster::Connected;
+use crate::actions::replay::approve;
+use crate::actions::replay::approve::PendingApproval;
+use crate::actions::replay::cause_rows::read_pipeline_causes;
+use crate::cli::cluster::Cluster;
+use crate::cli::confirm::ask;
+use crate::cli::render::output::OutputFormat;
+use crate::cli::signals::stop_on_signals;
+use crate::cli::{CommandError, CommandOutcome, print};
 
 const AFTER_HELP: &str = "\
 The approval is valid only for this plan and for at most --limit
@@ -39,9 +39,9 @@ Exit codes:
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct ApproveArguments {
+pub(in crate::cli) struct ApproveArguments {
     /// The replay's name.
-    #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
+    #[arg(add = crate::cli::flags::completion::replays(), value_parser = crate::cli::flags::names::replay)]
     name: String,
 
     /// Maximum number of messages to move or delete. Default: all that the plan selects.
@@ -70,22 +70,22 @@ pub(super) struct ApproveArguments {
 
 /// How the user has ended `redrive approve` early.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ApproveError {
+pub(in crate::cli) enum ApproveError {
     #[error("not approved")]
     Declined,
     #[error("interrupted, but the replay continues")]
     Interrupted,
 }
 
-pub(super) fn run(arguments: &ApproveArguments) -> CommandOutcome {
-    super::block_on(approve(arguments)).unwrap_or_else(failed)
+pub(in crate::cli) fn run(arguments: &ApproveArguments) -> CommandOutcome {
+    crate::cli::block_on(approve(arguments)).unwrap_or_else(failed)
 }
 
 async fn approve(arguments: &ApproveArguments) -> Result<CommandOutcome, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref(), None).await?;
     let PendingApproval { replay, plan, approver } = &pending;
-    let capabilities = super::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
+    let capabilities = crate::cli::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
     let me = &approver.name;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     let causes = read_causes(arguments, &cluster, &replay.spec).await?;

@@ -2,19 +2,22 @@
 
 use clap::ValueEnum;
 use kube::ResourceExt;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::audit_address::AuditAddress;
+use redrive_resources::DlqReplay;
 use serde::Serialize;
 
-use super::broker_access::{BrokerAccess, BrokerAccessError};
-use super::cluster::{Cluster, ClusterError};
-use super::{CommandError, CommandOutcome, fail, print, version};
-use crate::actions::audit::{AuditCoverage, RecordedReplay, needs_stream, read_histories, read_records};
-use crate::actions::cluster::Connected;
-use crate::actions::credentials::from_secret;
+use super::version;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials::from_secret;
 use crate::actions::error::ActionError;
-use crate::actions::story::AuditStreamGap;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::audit_address::AuditAddress;
-use crate::resources::DlqReplay;
+use crate::actions::read::story::AuditStreamGap;
+use crate::actions::replay::audit::{
+    AuditCoverage, RecordedReplay, needs_stream, read_histories, read_records,
+};
+use crate::cli::cluster::{Cluster, ClusterError};
+use crate::cli::flags::broker_access::{BrokerAccess, BrokerAccessError};
+use crate::cli::{CommandError, CommandOutcome, fail, print};
 
 const AFTER_HELP: &str = "\
 Prints a record for each message of the replay, oldest first, and warns if some
@@ -31,9 +34,9 @@ Exit codes:
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct AuditArguments {
+pub(in crate::cli) struct AuditArguments {
     /// The replay's name, even if the DlqReplay was deleted. Default: list the finished replays of the namespace.
-    #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
+    #[arg(add = crate::cli::flags::completion::replays(), value_parser = crate::cli::flags::names::replay)]
     name: Option<String>,
 
     /// The vhost of the audit stream, the topic on Kafka, or the stream on NATS. Default: the installed operator's.
@@ -76,7 +79,7 @@ const NAME_THE_STREAM: &str = "name the stream with --audit-vhost and --broker";
 
 /// Why `redrive audit` has no records to print.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum AuditCommandError {
+pub(in crate::cli) enum AuditCommandError {
     #[error("there are no records of the replay {0:?}")]
     NoRecords(String),
     #[error("no finished replay is recorded in the namespace {0:?}")]
@@ -93,11 +96,11 @@ pub(super) enum AuditCommandError {
     NoReplayAndNoStream { replay_error: Box<CommandError>, source: Box<AuditCommandError> },
 }
 
-pub(super) fn run(arguments: &AuditArguments) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: &AuditArguments) -> CommandOutcome {
     let Some(name) = &arguments.name else {
-        return super::block_on(show_history(arguments)).map_or_else(fail, |()| CommandOutcome::Success);
+        return crate::cli::block_on(show_history(arguments)).map_or_else(fail, |()| CommandOutcome::Success);
     };
-    match super::block_on(show_replay(arguments, name)) {
+    match crate::cli::block_on(show_replay(arguments, name)) {
         Ok(AuditCoverage { records: 0, missing: 0 }) => fail(AuditCommandError::NoRecords(name.clone())),
         Ok(AuditCoverage { missing: 0, .. }) => CommandOutcome::Success,
         Ok(AuditCoverage { records: 0, missing }) => fail(AuditCommandError::AllRecordsMissing(missing)),
@@ -145,7 +148,9 @@ async fn list_streams(cluster: &Connected) -> Result<Vec<(String, (String, Strin
 }
 
 /// The stream of the only operator that has one, or why there is none to read.
-pub(super) async fn find_operators_stream(cluster: &Connected) -> Result<AuditAddress, AuditStreamGap> {
+pub(in crate::cli) async fn find_operators_stream(
+    cluster: &Connected,
+) -> Result<AuditAddress, AuditStreamGap> {
     let streams = list_streams(cluster).await.map_err(|error| AuditStreamGap::ListOperators(error.into()))?;
     let (namespace, (location, secret)) = match streams.as_slice() {
         [] => return Err(AuditStreamGap::NoStream),

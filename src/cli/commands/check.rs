@@ -13,16 +13,16 @@ mod worker;
 
 use std::io::{IsTerminal as _, stdout};
 
-use redrive_replay::message::broker::BrokerKind;
+use redrive_brokers::interface::{BrokerError, BrokerStorage};
+use redrive_dead_letter::message::broker::BrokerKind;
 
 use self::pipeline_report::PipelineCheckReport;
-use super::broker_access::BrokerAccess;
-use super::cluster::{Cluster, answered, get_pipeline};
-use super::output::OutputFormat;
-use super::plan::text::paragraph;
-use super::{CommandError, CommandOutcome, fail};
-use crate::actions::cluster::Connected;
-use crate::brokers::interface::{BrokerError, BrokerStorage};
+use super::diff::text::paragraph;
+use crate::actions::access::cluster::Connected;
+use crate::cli::cluster::{Cluster, answered, get_pipeline};
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::render::output::OutputFormat;
+use crate::cli::{CommandError, CommandOutcome, fail};
 
 const AFTER_HELP: &str = "\
 With a pipeline the command checks that it is Ready, that its dead letters can
@@ -54,9 +54,9 @@ Exit codes:
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct CheckArguments {
+pub(in crate::cli) struct CheckArguments {
     /// The pipeline's name. Default: check the installation.
-    #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
+    #[arg(add = crate::cli::flags::completion::pipelines(), value_parser = crate::cli::flags::names::pipeline)]
     pipeline: Option<String>,
 
     /// Check only this dead-letter topic, this SQS queue, or this STREAM/CONSUMER of NATS. The URL or ARN of a queue
@@ -78,7 +78,7 @@ pub(super) struct CheckArguments {
 /// The consumers of a work queue can't be read. The notes say how the command has reached the broker.
 #[derive(Debug, thiserror::Error)]
 #[error("{source}{forwarding_note}{connection_note}")]
-pub(super) struct ConsumerCheckError {
+pub(in crate::cli) struct ConsumerCheckError {
     source: Box<BrokerError>,
     forwarding_note: String,
     connection_note: String,
@@ -86,10 +86,10 @@ pub(super) struct ConsumerCheckError {
 
 #[derive(Debug, thiserror::Error)]
 #[error("a check of SQS queues or NATS consumers uses no cluster: remove {0}, or name a pipeline")]
-pub(super) struct CheckFlagError(&'static str);
+pub(in crate::cli) struct CheckFlagError(&'static str);
 
-pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
-    super::block_on(check(arguments)).unwrap_or_else(fail)
+pub(in crate::cli) fn run(arguments: &CheckArguments) -> CommandOutcome {
+    crate::cli::block_on(check(arguments)).unwrap_or_else(fail)
 }
 
 async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandError> {

@@ -8,18 +8,18 @@ mod template;
 use std::io::Write as _;
 
 use clap::builder::PossibleValuesParser;
+use redrive_resources::{Ownership, RetryMode, RetryPipelineSpec};
 use redrive_topology::names;
 use template::TemplateSyntax::{
     self, Amqp10Python, Java, Json, Php, Quarkus, Ruby, Rust, SpringCloudStream, Symfony,
 };
 use template::{ClientCode, render_template};
 
-use super::cluster::{Cluster, DefaultNamespace, get_pipeline};
-use super::input_files::InputFiles;
-use super::manifest::Manifests;
-use super::output::OutputFormat;
-use super::{CommandError, CommandOutcome, fail};
-use crate::resources::{Ownership, RetryMode, RetryPipelineSpec};
+use crate::cli::cluster::{Cluster, DefaultNamespace, get_pipeline};
+use crate::cli::manifest::Manifests;
+use crate::cli::manifest::input_files::InputFiles;
+use crate::cli::render::output::OutputFormat;
+use crate::cli::{CommandError, CommandOutcome, fail};
 
 const AFTER_HELP: &str = concat!(
     "\
@@ -42,32 +42,32 @@ handle the failure as before.
 
 /// The name, syntax and template of each framework.
 const FRAMEWORKS: [(&str, TemplateSyntax, &str); 22] = [
-    ("aio-pika", Json, include_str!("client/frameworks/aio-pika.py")),
-    ("amqp10-python", Amqp10Python, include_str!("client/frameworks/amqp10-python.txt")),
-    ("amqplib", Json, include_str!("client/frameworks/amqplib.js")),
-    ("bunny", Ruby, include_str!("client/frameworks/bunny.rb")),
-    ("celery", Json, include_str!("client/frameworks/celery.py")),
-    ("dramatiq", Json, include_str!("client/frameworks/dramatiq.py")),
-    ("faststream", Json, include_str!("client/frameworks/faststream.py")),
-    ("generic", Json, include_str!("client/frameworks/generic.txt")),
-    ("go-client", Json, include_str!("client/frameworks/go-client.go")),
-    ("golevelup", Json, include_str!("client/frameworks/golevelup.ts")),
-    ("java-client", Java, include_str!("client/frameworks/java-client.java")),
-    ("kombu", Json, include_str!("client/frameworks/kombu.txt")),
-    ("lapin", Rust, include_str!("client/frameworks/lapin.rs")),
-    ("nestjs", Json, include_str!("client/frameworks/nestjs.ts")),
-    ("php-amqplib", Php, include_str!("client/frameworks/php-amqplib.php")),
-    ("pika", Json, include_str!("client/frameworks/pika.py")),
-    ("quarkus", Quarkus, include_str!("client/frameworks/quarkus.properties")),
-    ("rascal", Json, include_str!("client/frameworks/rascal.txt")),
-    ("spring-boot", Java, include_str!("client/frameworks/spring-boot.properties")),
+    ("aio-pika", Json, include_str!("../client/frameworks/aio-pika.py")),
+    ("amqp10-python", Amqp10Python, include_str!("../client/frameworks/amqp10-python.txt")),
+    ("amqplib", Json, include_str!("../client/frameworks/amqplib.js")),
+    ("bunny", Ruby, include_str!("../client/frameworks/bunny.rb")),
+    ("celery", Json, include_str!("../client/frameworks/celery.py")),
+    ("dramatiq", Json, include_str!("../client/frameworks/dramatiq.py")),
+    ("faststream", Json, include_str!("../client/frameworks/faststream.py")),
+    ("generic", Json, include_str!("../client/frameworks/generic.txt")),
+    ("go-client", Json, include_str!("../client/frameworks/go-client.go")),
+    ("golevelup", Json, include_str!("../client/frameworks/golevelup.ts")),
+    ("java-client", Java, include_str!("../client/frameworks/java-client.java")),
+    ("kombu", Json, include_str!("../client/frameworks/kombu.txt")),
+    ("lapin", Rust, include_str!("../client/frameworks/lapin.rs")),
+    ("nestjs", Json, include_str!("../client/frameworks/nestjs.ts")),
+    ("php-amqplib", Php, include_str!("../client/frameworks/php-amqplib.php")),
+    ("pika", Json, include_str!("../client/frameworks/pika.py")),
+    ("quarkus", Quarkus, include_str!("../client/frameworks/quarkus.properties")),
+    ("rascal", Json, include_str!("../client/frameworks/rascal.txt")),
+    ("spring-boot", Java, include_str!("../client/frameworks/spring-boot.properties")),
     (
         "spring-cloud-stream",
         SpringCloudStream,
-        include_str!("client/frameworks/spring-cloud-stream.properties"),
+        include_str!("../client/frameworks/spring-cloud-stream.properties"),
     ),
-    ("symfony", Symfony, include_str!("client/frameworks/symfony.yaml")),
-    ("watermill", Json, include_str!("client/frameworks/watermill.go")),
+    ("symfony", Symfony, include_str!("../client/frameworks/symfony.yaml")),
+    ("watermill", Json, include_str!("../client/frameworks/watermill.go")),
 ];
 
 const PIPELINE_ARGUMENTS: [&str; 7] =
@@ -75,9 +75,9 @@ const PIPELINE_ARGUMENTS: [&str; 7] =
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct ClientArguments {
+pub(in crate::cli) struct ClientArguments {
     /// The pipeline's name. Default: the only pipeline in --file.
-    #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
+    #[arg(add = crate::cli::flags::completion::pipelines(), value_parser = crate::cli::flags::names::pipeline)]
     pipeline: Option<String>,
 
     /// The client framework; generic prints the requirements for any other.
@@ -110,7 +110,7 @@ pub(super) struct ClientArguments {
 
 /// Why `redrive client` has no code to print.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ClientCodeError {
+pub(in crate::cli) enum ClientCodeError {
     #[error("name a pipeline, or use --file FILE, or --work-queue QUEUE --dlq QUEUE")]
     NoPipeline,
     #[error("{0}")]
@@ -141,13 +141,13 @@ pub(super) enum ClientCodeError {
     OtherProduct { product: &'static str },
 }
 
-pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: &ClientArguments) -> CommandOutcome {
     let pipeline = arguments.pipeline.as_deref();
     let spec = match (&arguments.file, &arguments.work_queue, &arguments.dlq) {
         (Some(file), ..) => from_file(file, pipeline),
         (_, Some(work_queue), Some(dlq)) => from_queues(work_queue, dlq).map_err(CommandError::from),
         _ => match pipeline {
-            Some(pipeline) => super::block_on(from_cluster(&arguments.cluster, pipeline)),
+            Some(pipeline) => crate::cli::block_on(from_cluster(&arguments.cluster, pipeline)),
             None => Err(ClientCodeError::NoPipeline.into()),
         },
     };

@@ -7,23 +7,23 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use kube::config::Kubeconfig;
-use redrive_replay::dead_letter::trace_link::TraceUrl;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::formatting::shell_word;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::team::TeamConsoleError;
-use super::broker_access::{BrokerAccess, BrokerAccessError};
-use super::cluster::{Cluster, ClusterError};
-use super::escape::clean;
-use super::framework_file::FrameworkFile;
-use super::signals::stop_on_signals;
-use super::{CommandError, CommandOutcome, fail, print};
-use crate::actions::direct_replay::files::create_state_directory;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::error::API_SERVER;
-use crate::actions::port_forward::ReachedBroker;
+use crate::actions::replay::direct_replay::files::create_state_directory;
+use crate::cli::cluster::{Cluster, ClusterError};
+use crate::cli::flags::broker_access::{BrokerAccess, BrokerAccessError};
+use crate::cli::flags::framework_file::FrameworkFile;
+use crate::cli::render::escape::clean;
+use crate::cli::signals::stop_on_signals;
+use crate::cli::{CommandError, CommandOutcome, fail, print};
 use crate::console::{self, ConsoleReplays, ConsoleSource};
 
 const AFTER_HELP: &str = "\
@@ -38,7 +38,7 @@ you press a button.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct ConsoleArguments {
+pub(in crate::cli) struct ConsoleArguments {
     /// The port on 127.0.0.1. Default: a free one.
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
@@ -90,7 +90,7 @@ pub(super) struct ConsoleArguments {
 
 /// Why the console does not start, or has ended.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ConsoleCommandError {
+pub(in crate::cli) enum ConsoleCommandError {
     #[error("with --broker the console uses no cluster: remove {0}")]
     ClusterFlagWithBroker(&'static str),
     #[error("--allow-writes needs --broker: in a cluster, your roles decide whether you may replay")]
@@ -119,8 +119,8 @@ pub(super) enum ConsoleCommandError {
     Team(TeamConsoleError),
 }
 
-pub(super) fn run(arguments: &ConsoleArguments) -> CommandOutcome {
-    super::block_on(serve(arguments)).map_or_else(fail, |()| CommandOutcome::Success)
+pub(in crate::cli) fn run(arguments: &ConsoleArguments) -> CommandOutcome {
+    crate::cli::block_on(serve(arguments)).map_or_else(fail, |()| CommandOutcome::Success)
 }
 
 async fn serve(arguments: &ConsoleArguments) -> Result<(), CommandError> {

@@ -7,26 +7,26 @@ use std::time::Duration as StdDuration;
 
 use clap::ValueEnum;
 use clap::builder::FalseyValueParser;
+use redrive_resources::Duration;
 use tracing_subscriber::EnvFilter;
 
-pub(super) use self::process::OperatorProcessError;
+pub(in crate::cli) use self::process::OperatorProcessError;
 use self::process::ProcessArguments;
-use super::cluster::ClusterAccess;
-use super::log::{self, LOG, LOG_FORMAT, LogFormat};
-use super::{CommandError, CommandOutcome, fail};
+use crate::cli::cluster::ClusterAccess;
+use crate::cli::log::{LOG, LOG_FORMAT, LogFormat};
+use crate::cli::{CommandError, CommandOutcome, fail, log};
 use crate::controller::{
     AuditStream, BROKER_TIME_PERCENT, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings,
     WorkerMode,
 };
 use crate::kubernetes::replay::job::WorkerPodTemplate;
 use crate::ops::traces::Traces;
-use crate::resources::Duration;
 
 /// The minimum poll interval. Polling a vhost more often only adds load to the broker.
 const SHORTEST_POLL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
-pub(super) struct ControllerArguments {
+pub(in crate::cli) struct ControllerArguments {
     /// Watch only these namespaces. Repeat the flag or separate names by commas. Default: all.
     #[arg(
         short = 'n',
@@ -130,7 +130,7 @@ struct ControllerReplayArguments {
 
     /// The memory limit of a replay worker. The worker uses an eighth of it to buffer selected messages.
     /// Default: 256Mi.
-    #[arg(long, value_name = "SIZE", env = crate::kubernetes::replay::MEMORY, value_parser = super::units::worker_memory)]
+    #[arg(long, value_name = "SIZE", env = crate::kubernetes::replay::MEMORY, value_parser = crate::cli::render::units::worker_memory)]
     replay_memory: Option<u32>,
 
     /// The service account of replay workers, in the namespace of the Jobs.
@@ -308,7 +308,7 @@ const AWS_ENDPOINT_VARIABLES: [&str; 7] = [
 ];
 
 /// Runs the operator until SIGTERM or SIGINT.
-pub(super) fn run(arguments: ControllerArguments) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: ControllerArguments) -> CommandOutcome {
     let settings = arguments.settings();
     let collector = arguments.otlp_endpoint.and_then(|collector| collector.0);
     let traces = log::before(arguments.log_format, || collector.map(|url| Traces::to(&url)).transpose());

@@ -2,18 +2,19 @@
 
 use std::path::{Path, PathBuf};
 
-use super::output::OutputError;
-use super::{CommandOutcome, fail, print};
-use crate::resources::crds;
+use redrive_resources::crds;
+
+use crate::cli::render::output::OutputError;
+use crate::cli::{CommandOutcome, fail, print};
 
 #[derive(Debug, clap::Args)]
-pub(super) struct CrdsArguments {
+pub(in crate::cli) struct CrdsArguments {
     /// Write one file for each kind to this directory. It is created if it is missing.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
-pub(super) fn run(arguments: &CrdsArguments) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: &CrdsArguments) -> CommandOutcome {
     let files = match crds::render() {
         Ok(files) => files,
         Err(error) => return fail(OutputError::Crds(error)),

@@ -1,39 +1,40 @@
 //! `redrive diff`: previews what a RetryPipeline would create or change on its broker.
 //! It never writes to a broker.
 
-pub(super) mod apply;
+pub(in crate::cli) mod apply;
 mod asyncapi;
 mod broker;
+pub(in crate::cli) mod capacity;
 mod compare;
 mod cost;
 mod definitions;
-pub(super) mod delete;
+pub(in crate::cli) mod delete;
 mod kafka;
 mod local;
-pub(super) mod local_nats;
+pub(in crate::cli) mod local_nats;
 mod nats;
 mod notes;
 mod ownership;
 mod report;
 mod sqs;
 mod summary;
-pub(super) mod text;
+pub(in crate::cli) mod text;
 
 use std::io::IsTerminal as _;
 
 use clap::ValueEnum;
-use compare::{DeclaredNames, PlanBroker};
-use report::PlanReport;
+use compare::{ComparedBroker, DeclaredNames};
+use redrive_brokers::rabbitmq::Endpoint;
+use report::DiffReport;
 
-use super::broker_access::BrokerAccess;
-use super::capacity::{Capacity, Load};
-use super::cluster::{Cluster, DefaultNamespace};
-use super::input_files::InputFiles;
-use super::manifest::{ManifestProblem, Manifests};
-use super::output::{OutputFormat, print_json};
-use super::units::{Days, MessageRate, Percent, Size, Version};
-use super::{CommandError, CommandOutcome, fail, print_problem};
-use crate::brokers::rabbitmq::Endpoint;
+use super::diff::capacity::{Capacity, Load};
+use crate::cli::cluster::{Cluster, DefaultNamespace};
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::manifest::input_files::InputFiles;
+use crate::cli::manifest::{ManifestProblem, Manifests};
+use crate::cli::render::output::{OutputFormat, print_json};
+use crate::cli::render::units::{Days, MessageRate, Percent, Size, Version};
+use crate::cli::{CommandError, CommandOutcome, fail, print_problem};
 
 const AFTER_HELP: &str = "\
 Exit codes:
@@ -60,7 +61,7 @@ const DEFAULT_VERSION: &str = "4.3";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct PlanArguments {
+pub(in crate::cli) struct DiffArguments {
     #[command(flatten)]
     files: InputFiles,
 
@@ -102,8 +103,8 @@ pub(super) struct PlanArguments {
     details: bool,
 
     /// Output format.
-    #[arg(short = 'o', long, value_enum, default_value_t = PlanOutput::Text)]
-    output: PlanOutput,
+    #[arg(short = 'o', long, value_enum, default_value_t = DiffOutput::Text)]
+    output: DiffOutput,
 
     #[command(flatten)]
     broker: BrokerAccess,
@@ -113,7 +114,7 @@ pub(super) struct PlanArguments {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum PlanOutput {
+enum DiffOutput {
     /// Plain text.
     Text,
     /// JSON, for scripts.
@@ -128,7 +129,7 @@ enum PlanOutput {
 
 /// Why the flags of `redrive diff` are invalid.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum PlanFlagError {
+pub(in crate::cli) enum DiffFlagError {
     #[error("--details applies only to text: remove it, or remove --output")]
     DetailsWithoutText,
     #[error("--rabbitmq can't be used with a broker: unset REDRIVE_BROKER_URI")]
@@ -138,18 +139,18 @@ pub(super) enum PlanFlagError {
 }
 
 /// Validated arguments.
-struct PlanSettings {
+struct DiffSettings {
     files: InputFiles,
     /// The namespace of manifests that name none.
     namespace: DefaultNamespace,
-    target: PlanTarget,
+    target: DiffTarget,
     cluster_id: Option<String>,
     load: Option<Load>,
-    output: PlanOutput,
+    output: DiffOutput,
 }
 
 /// What the pipelines are compared with.
-enum PlanTarget {
+enum DiffTarget {
     /// An empty vhost of a broker of this version.
     Empty(Version),
     /// The vhost on this broker.
@@ -158,29 +159,29 @@ enum PlanTarget {
     Streams(Box<BrokerAccess>),
 }
 
-impl PlanSettings {
+impl DiffSettings {
     /// The flag whose result would be incomplete with a pipeline on another broker.
     fn rabbitmq_feature(&self) -> Option<&'static str> {
         match self.output {
-            PlanOutput::Definitions => Some("--output definitions"),
-            PlanOutput::Asyncapi => Some("--output asyncapi"),
-            PlanOutput::Text | PlanOutput::Json | PlanOutput::Yaml => self.load.map(|_| "--capacity"),
+            DiffOutput::Definitions => Some("--output definitions"),
+            DiffOutput::Asyncapi => Some("--output asyncapi"),
+            DiffOutput::Text | DiffOutput::Json | DiffOutput::Yaml => self.load.map(|_| "--capacity"),
         }
     }
 
-    fn new(arguments: PlanArguments) -> Result<Self, CommandError> {
+    fn new(arguments: DiffArguments) -> Result<Self, CommandError> {
         let access = arguments.broker.or_environment();
         let given = match access.capabilities().has_collector {
-            true => Some(PlanTarget::Streams(Box::new(access))),
-            false => access.endpoint()?.map(|endpoint| PlanTarget::Broker(Box::new(endpoint))),
+            true => Some(DiffTarget::Streams(Box::new(access))),
+            false => access.endpoint()?.map(|endpoint| DiffTarget::Broker(Box::new(endpoint))),
         };
         let target = match (given, arguments.rabbitmq) {
             (Some(_), Some(_)) => {
-                return Err(PlanFlagError::VersionWithBroker.into());
+                return Err(DiffFlagError::VersionWithBroker.into());
             }
             (Some(target), None) => target,
-            (None, version) => PlanTarget::Empty(
-                version.map_or_else(|| DEFAULT_VERSION.parse(), Ok).map_err(PlanFlagError::InvalidVersion)?,
+            (None, version) => DiffTarget::Empty(
+                version.map_or_else(|| DEFAULT_VERSION.parse(), Ok).map_err(DiffFlagError::InvalidVersion)?,
             ),
         };
         let load = match (arguments.capacity, arguments.rate, arguments.message_size) {
@@ -194,26 +195,26 @@ impl PlanSettings {
             _ => None,
         };
         let namespace = arguments.cluster.default_namespace()?;
-        let PlanArguments { files, cluster_id, output, .. } = arguments;
+        let DiffArguments { files, cluster_id, output, .. } = arguments;
         // An empty variable counts as not set.
         let cluster_id = cluster_id.filter(|id| !id.is_empty());
         Ok(Self { files, namespace, target, cluster_id, load, output })
     }
 }
 
-pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
-    if arguments.details && arguments.output != PlanOutput::Text {
-        return fail(PlanFlagError::DetailsWithoutText);
+pub(in crate::cli) fn run(arguments: DiffArguments) -> CommandOutcome {
+    if arguments.details && arguments.output != DiffOutput::Text {
+        return fail(DiffFlagError::DetailsWithoutText);
     }
     let is_summary = !arguments.details && std::io::stdout().is_terminal();
-    let settings = match PlanSettings::new(arguments) {
+    let settings = match DiffSettings::new(arguments) {
         Ok(settings) => settings,
         Err(why) => return fail(why),
     };
     let manifests = Manifests::read(&settings.files, &settings.namespace);
-    let report = plan(&settings, manifests);
+    let report = change_list(&settings, manifests);
     let printed = match settings.output {
-        PlanOutput::Text => {
+        DiffOutput::Text => {
             for problem in &report.errors {
                 print_problem(problem);
             }
@@ -221,58 +222,60 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
             report.nats_pipelines.iter().for_each(|planned| planned.write(&mut out));
             report.kafka_pipelines.iter().for_each(|planned| planned.write(&mut out));
             report.sqs_pipelines.iter().for_each(|planned| planned.write(&mut out));
-            super::print(&out)
+            crate::cli::print(&out)
         }
-        PlanOutput::Json => print_json(&report),
-        PlanOutput::Yaml => OutputFormat::Yaml.print(&report, ""),
-        PlanOutput::Definitions => print_whole(&report, definitions::definitions),
-        PlanOutput::Asyncapi => print_whole(&report, asyncapi::document),
+        DiffOutput::Json => print_json(&report),
+        DiffOutput::Yaml => OutputFormat::Yaml.print(&report, ""),
+        DiffOutput::Definitions => print_whole(&report, definitions::definitions),
+        DiffOutput::Asyncapi => print_whole(&report, asyncapi::document),
     };
     report.outcome.max(printed)
 }
 
 /// Prints a document of the whole topology. If there are errors it prints only those, because a tool would silently
 /// load an incomplete document.
-fn print_whole(report: &PlanReport, document: fn(&PlanReport) -> serde_json::Value) -> CommandOutcome {
+fn print_whole(report: &DiffReport, document: fn(&DiffReport) -> serde_json::Value) -> CommandOutcome {
     let errors = report.errors.iter().map(ToString::to_string);
-    let blocked = report.pipelines.iter().flat_map(|planned| &planned.plan.blocked).map(ToString::to_string);
+    let blocked =
+        report.pipelines.iter().flat_map(|planned| &planned.change_list.blocked).map(ToString::to_string);
     match errors.chain(blocked).map(print_problem).max() {
         Some(failed) => failed,
         None => print_json(&document(report)),
     }
 }
 
-fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
+fn change_list(settings: &DiffSettings, manifests: Manifests) -> DiffReport {
     let Manifests { mut pipelines, skipped, problems } = manifests;
-    let mut report = PlanReport::new(skipped, problems);
+    let mut report = DiffReport::new(skipped, problems);
     let mut with_collector = Vec::new();
     for manifest in pipelines.extract_if(.., |manifest| !manifest.spec.broker.has_topology()) {
         match settings.rabbitmq_feature().and_then(|feature| manifest.refuse_without_topology(feature)) {
             Some(refusal) => report.errors.push(refusal),
             None if manifest.has_collector() => with_collector.push(manifest),
-            None => match sqs::PlannedAccess::new(&manifest, settings.cluster_id.as_deref()) {
+            None => match sqs::AccessDiff::new(&manifest, settings.cluster_id.as_deref()) {
                 Some(planned) => report.sqs_pipelines.push(planned),
-                None => report.kafka_pipelines.push(kafka::PlannedTopics::new(manifest)),
+                None => report.kafka_pipelines.push(kafka::TopicsDiff::new(manifest)),
             },
         }
     }
     if !with_collector.is_empty() {
-        let access = if let PlanTarget::Streams(access) = &settings.target { Some(&**access) } else { None };
-        let planned = nats::plan(with_collector, access, settings.cluster_id.as_deref(), &mut report.errors);
-        match super::block_on(planned) {
+        let access = if let DiffTarget::Streams(access) = &settings.target { Some(&**access) } else { None };
+        let planned =
+            nats::change_list(with_collector, access, settings.cluster_id.as_deref(), &mut report.errors);
+        match crate::cli::block_on(planned) {
             Ok(planned) => report.nats_pipelines = planned,
             Err(error) => report.errors.push(ManifestProblem::of_no_file(error.to_string())),
         }
     }
     let broker_state = match &settings.target {
-        PlanTarget::Streams(access) => {
+        DiffTarget::Streams(access) => {
             let refusals = pipelines.iter().filter_map(|one| one.refuse_other_product(access.capabilities()));
             report.errors.extend(refusals);
             return report.finish();
         }
-        PlanTarget::Empty(version) => PlanBroker::empty(version),
-        PlanTarget::Broker(_) if pipelines.is_empty() => return report.finish(),
-        PlanTarget::Broker(endpoint) => match broker::read_broker(endpoint, &pipelines) {
+        DiffTarget::Empty(version) => ComparedBroker::empty(version),
+        DiffTarget::Broker(_) if pipelines.is_empty() => return report.finish(),
+        DiffTarget::Broker(endpoint) => match broker::read_broker(endpoint, &pipelines) {
             Ok(broker_state) => broker_state,
             Err(error) => {
                 report.errors.push(ManifestProblem::of_no_file(error.to_string()));

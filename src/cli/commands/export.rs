@@ -3,20 +3,20 @@
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
 
+use redrive_brokers::interface::{Capabilities, ScanError};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::inspection::export::ExportedMessage;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::PolicyNeed;
 
-use super::broker_access::BrokerAccess;
-use super::cluster::Cluster;
-use super::queue_access::QueueAccess;
 use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
-use super::{CommandError, CommandOutcome, fail};
-use crate::actions::collection::CollectionReport;
-use crate::actions::export::{ExportSummary, MessageExport};
-use crate::brokers::interface::{Capabilities, ScanError};
-use crate::resources::PolicyNeed;
+use crate::actions::read::collection::CollectionReport;
+use crate::actions::read::export::{ExportSummary, MessageExport};
+use crate::cli::cluster::Cluster;
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::flags::queue_access::QueueAccess;
+use crate::cli::{CommandError, CommandOutcome, fail};
 
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
@@ -38,7 +38,7 @@ Exit codes:
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 #[command(group(clap::ArgGroup::new("key_search").arg("message_key").requires("search")))]
-pub(super) struct ExportArguments {
+pub(in crate::cli) struct ExportArguments {
     #[command(flatten)]
     queue: QueueAccess,
 
@@ -52,8 +52,8 @@ pub(super) struct ExportArguments {
     cluster: Cluster,
 }
 
-pub(super) fn run(arguments: &ExportArguments) -> CommandOutcome {
-    super::block_on(export(arguments)).unwrap_or_else(fail)
+pub(in crate::cli) fn run(arguments: &ExportArguments) -> CommandOutcome {
+    crate::cli::block_on(export(arguments)).unwrap_or_else(fail)
 }
 
 async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandError> {

@@ -14,19 +14,19 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use manifest::ImportedManifest;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_resources::{Broker, ClusterRef, SecretRef};
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::read_safety::ReadVhost;
 
-pub(super) use self::error::ImportError;
-use super::broker_access::{BrokerAccess, BrokerAccessError};
-use super::cluster::Cluster;
-use super::output::OutputError;
-use super::{CommandError, CommandOutcome, fail, print};
-use crate::actions::missing::suggest_vhost;
-use crate::resources::{Broker, ClusterRef, SecretRef};
+pub(in crate::cli) use self::error::ImportError;
+use crate::actions::access::missing::suggest_vhost;
+use crate::cli::cluster::Cluster;
+use crate::cli::flags::broker_access::{BrokerAccess, BrokerAccessError};
+use crate::cli::render::output::OutputError;
+use crate::cli::{CommandError, CommandOutcome, fail, print};
 
 const AFTER_HELP: &str = "\
 The command recognises three structures:
@@ -59,7 +59,7 @@ Exit codes:
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct ImportArguments {
+pub(in crate::cli) struct ImportArguments {
     /// The vhost to read. Default: the vhost in the broker's address, or the only vhost with queues in --file.
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
@@ -253,12 +253,12 @@ fn load(
             }
         }
     };
-    let live = super::block_on(read)?;
+    let live = crate::cli::block_on(read)?;
     settings.wanted.knows_consumers = live.knows_consumers;
     Ok((settings, live.facts, live.observed, live.clients))
 }
 
-pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: ImportArguments) -> CommandOutcome {
     let (settings, facts, observed, clients) = match load(arguments) {
         Ok(found) => found,
         Err(why) => return fail(why),
@@ -281,7 +281,7 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
         Some(folder) if folder.is_dir() => save(folder, &written),
         Some(format) if format.as_os_str() == "json" => {
             let items: Vec<_> = written.iter().map(|manifest| &manifest.resource).collect();
-            super::output::print_json(
+            crate::cli::render::output::print_json(
                 &serde_json::json!({"apiVersion": "v1", "kind": "List", "items": items}),
             )
         }

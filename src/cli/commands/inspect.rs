@@ -10,27 +10,28 @@ mod text;
 
 use std::io::IsTerminal as _;
 
-use redrive_replay::cause::cause_of_id;
-use redrive_replay::dead_letter::trace_link::TraceUrl;
+use redrive_brokers::interface::ScanError;
+use redrive_dead_letter::cause::cause_of_id;
+use redrive_dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::search::{TextSearch, TextSearchError};
+use redrive_resources::PolicyNeed;
 use serde::Serialize;
 
 use self::commands::InspectCommands;
-use self::story::ShownHistory;
-use super::broker_access::{BrokerAccess, check_message_ids};
-use super::cluster::Cluster;
-use super::escape::clean;
-use super::output::OutputFormat;
-use super::queue_access::{ChosenQueue, QueueAccess};
+use self::story::ShownStories;
 use super::replay::failed;
 use super::replay::selection::cause_id;
-use super::{CommandError, CommandOutcome};
-use crate::actions::inspect::{self, InspectReport, InspectRequest};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::actions::retry_report::RetryReport;
-use crate::actions::story::StoryQuery;
-use crate::brokers::interface::ScanError;
-use crate::resources::PolicyNeed;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::read::inspect;
+use crate::actions::read::inspect::{InspectReport, InspectRequest};
+use crate::actions::read::retry_report::RetryReport;
+use crate::actions::read::story::StoryQuery;
+use crate::cli::cluster::Cluster;
+use crate::cli::flags::broker_access::{BrokerAccess, check_message_ids};
+use crate::cli::flags::queue_access::{ChosenQueue, QueueAccess};
+use crate::cli::render::escape::clean;
+use crate::cli::render::output::OutputFormat;
+use crate::cli::{CommandError, CommandOutcome};
 
 const AFTER_HELP: &str = "\
 On RabbitMQ the command requeues all messages, which marks them as redelivered.
@@ -72,7 +73,7 @@ const DEFAULT_MATCHES: u32 = 100;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct InspectArguments {
+pub(in crate::cli) struct InspectArguments {
     #[command(flatten)]
     queue: QueueAccess,
 
@@ -134,7 +135,7 @@ pub(super) struct InspectArguments {
 
 /// Why `redrive inspect` shows no message. `gaps` has the reasons why a wanted message may still exist.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum InspectError {
+pub(in crate::cli) enum InspectError {
     #[error(
         "the pipeline hides {hidden}. To read the queue as your own broker user instead, use --broker and --queue.\n{remedy}"
     )]
@@ -151,8 +152,8 @@ pub(super) enum InspectError {
     NoMatch { plural: &'static str, searched: u64, gaps: String },
 }
 
-pub(super) fn run(arguments: &InspectArguments) -> CommandOutcome {
-    super::block_on(inspect(arguments)).unwrap_or_else(failed)
+pub(in crate::cli) fn run(arguments: &InspectArguments) -> CommandOutcome {
+    crate::cli::block_on(inspect(arguments)).unwrap_or_else(failed)
 }
 
 async fn inspect(arguments: &InspectArguments) -> Result<CommandOutcome, CommandError> {
@@ -202,7 +203,7 @@ struct InspectOutput {
     #[serde(skip_serializing_if = "Option::is_none")]
     retries: Option<RetryReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    history: Option<ShownHistory>,
+    history: Option<ShownStories>,
 }
 
 /// Scripts rely on the exit code to tell whether the queue has a match, so a story does not change it.
@@ -224,7 +225,7 @@ fn print_report(
                 CommandOutcome::Success,
             )
         }
-        Err(error) if !history.as_ref().is_some_and(ShownHistory::has_stories) => return Err(error.into()),
+        Err(error) if !history.as_ref().is_some_and(ShownStories::has_stories) => return Err(error.into()),
         Err(_) => {
             report.strings_mut().for_each(|text| *text = clean(text));
             (text::without_match(&report, &stories, &places), CommandOutcome::Failed)

@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::ExitCode;
 
 #[derive(Debug, clap::Args)]
-pub(super) struct ProbeArguments {
+pub(in crate::cli) struct ProbeArguments {
     /// The address of this pod's own server.
     address: SocketAddr,
     /// The path of the probe, such as /readyz.
@@ -13,7 +13,7 @@ pub(super) struct ProbeArguments {
 }
 
 /// The kubelet ends a probe that takes too long.
-pub(super) fn run(arguments: &ProbeArguments) -> ExitCode {
+pub(in crate::cli) fn run(arguments: &ProbeArguments) -> ExitCode {
     match read_status_line(arguments) {
         Ok(line) if line.split(' ').nth(1) == Some("200") => return ExitCode::SUCCESS,
         Ok(line) => eprintln!("error: the server answered {}", line.trim_end()),

@@ -2,26 +2,26 @@
 
 use jiff::Timestamp;
 use kube::api::Patch;
+use redrive_resources::RetryPipeline;
+use redrive_resources::annotations::REQUESTED_AT;
 use serde_json::json;
 
-use super::cluster::Cluster;
-use super::{CommandError, CommandOutcome, fail, print};
-use crate::actions::missing::explain_pipeline;
-use crate::resources::RetryPipeline;
-use crate::resources::annotations::REQUESTED_AT;
+use crate::actions::access::missing::explain_pipeline;
+use crate::cli::cluster::Cluster;
+use crate::cli::{CommandError, CommandOutcome, fail, print};
 
 #[derive(Debug, clap::Args)]
-pub(super) struct ReconcileArguments {
+pub(in crate::cli) struct ReconcileArguments {
     /// The pipeline's name.
-    #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
+    #[arg(add = crate::cli::flags::completion::pipelines(), value_parser = crate::cli::flags::names::pipeline)]
     pipeline: String,
 
     #[command(flatten)]
     cluster: Cluster,
 }
 
-pub(super) fn run(arguments: &ReconcileArguments) -> CommandOutcome {
-    match super::block_on(request(arguments)) {
+pub(in crate::cli) fn run(arguments: &ReconcileArguments) -> CommandOutcome {
+    match crate::cli::block_on(request(arguments)) {
         Ok(()) => print(&format!("retrypipeline/{} reconciliation requested\n", arguments.pipeline)),
         Err(why) => fail(why),
     }

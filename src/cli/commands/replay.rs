@@ -2,29 +2,31 @@
 
 mod batch;
 mod direct;
-pub(super) mod edit;
+pub(in crate::cli) mod edit;
 mod error;
 mod fingerprints;
 mod flags;
-pub(super) mod follow;
+pub(in crate::cli) mod follow;
 mod given_flags;
 mod interactive;
-pub(super) mod listing;
+pub(in crate::cli) mod listing;
 mod manifest;
 mod outdated;
 mod result_table;
 mod search;
-pub(super) mod selection;
+pub(in crate::cli) mod selection;
 mod settings;
 mod short_text;
-pub(super) mod text;
+pub(in crate::cli) mod text;
 
 use std::io::{IsTerminal as _, stdin, stdout};
 
-pub(super) use batch::ReplayBatchError;
-pub(super) use error::{ReplayFlagError, ReplayStartError};
+pub(in crate::cli) use batch::ReplayBatchError;
+pub(in crate::cli) use error::{ReplayFlagError, ReplayStartError};
 use k8s_openapi::jiff::Timestamp;
-pub(super) use search::ReplaySearchError;
+use redrive_brokers::interface::Capabilities;
+use redrive_resources::{DlqReplay, DlqReplaySpec, Duration, InvalidRun};
+pub(in crate::cli) use search::ReplaySearchError;
 
 use self::batch::BatchArguments;
 use self::direct::DirectArguments;
@@ -33,14 +35,12 @@ use self::flags::{moment, replay_rate};
 use self::follow::{Screen, Until};
 use self::selection::SelectionArguments;
 use self::short_text::TextLength;
-use super::broker_access::BrokerAccess;
-use super::cluster::Cluster;
-use super::output::OutputFormat;
-use super::place::QueueOrExchange;
-use super::{CommandError, CommandOutcome, fail, print, print_problem};
-use crate::actions;
-use crate::brokers::interface::Capabilities;
-use crate::resources::{DlqReplay, DlqReplaySpec, Duration, InvalidRun};
+use crate::actions::replay::{control, create};
+use crate::cli::cluster::Cluster;
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::flags::place::QueueOrExchange;
+use crate::cli::render::output::OutputFormat;
+use crate::cli::{CommandError, CommandOutcome, fail, print, print_problem};
 
 const AFTER_HELP: &str = "\
 On a terminal, the command shows the plan, asks, and follows the replay. In a
@@ -66,9 +66,9 @@ the exit code is that of the worst result.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct ReplayArguments {
+pub(in crate::cli) struct ReplayArguments {
     /// The pipeline whose dead letters to replay.
-    #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
+    #[arg(add = crate::cli::flags::completion::pipelines(), value_parser = crate::cli::flags::names::pipeline)]
     #[arg(required_unless_present_any = ["pipelines", "queue", "broker"], conflicts_with_all = ["pipelines", "all_namespaces", "parallel"])]
     pipeline: Option<String>,
 
@@ -157,7 +157,7 @@ pub(super) struct ReplayArguments {
         ignore_case = true,
         help_heading = "Source and target"
     )]
-    accept_loss: Vec<super::accept_loss::ExitArgument>,
+    accept_loss: Vec<crate::cli::flags::accept_loss::ExitArgument>,
 
     /// Write all of Redrive's headers as strings, for consumers that accept no other type.
     #[arg(long, help_heading = "Source and target")]
@@ -317,35 +317,35 @@ impl ReplayArguments {
     }
 }
 
-pub(super) fn run(arguments: &ReplayArguments) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: &ReplayArguments) -> CommandOutcome {
     let pipeline = arguments.pipeline.as_deref().unwrap_or_default();
     let manifest = match manifest::manifest(arguments, pipeline, Timestamp::now()) {
         Ok(manifest) => manifest,
         Err(why) => return failed(why),
     };
     if arguments.is_direct() {
-        return super::block_on(direct::run(arguments, manifest.spec)).unwrap_or_else(failed);
+        return crate::cli::block_on(direct::run(arguments, manifest.spec)).unwrap_or_else(failed);
     }
     if arguments.select.search.is_some() {
         return match arguments.pipeline.is_some() && !arguments.follow {
-            true => super::block_on(search::run(arguments, manifest)).unwrap_or_else(failed),
+            true => crate::cli::block_on(search::run(arguments, manifest)).unwrap_or_else(failed),
             false => failed(ReplayFlagError::SearchWithoutPipeline),
         };
     }
     if arguments.pipeline.is_none() {
-        return super::block_on(batch::run(arguments, manifest.spec)).unwrap_or_else(failed);
+        return crate::cli::block_on(batch::run(arguments, manifest.spec)).unwrap_or_else(failed);
     }
     if arguments.follow {
-        return super::block_on(follow_existing(arguments, manifest.spec)).unwrap_or_else(failed);
+        return crate::cli::block_on(follow_existing(arguments, manifest.spec)).unwrap_or_else(failed);
     }
     if arguments.print {
         return show(&manifest, arguments.output);
     }
-    super::block_on(create(arguments, manifest)).unwrap_or_else(failed)
+    crate::cli::block_on(create(arguments, manifest)).unwrap_or_else(failed)
 }
 
 /// Prints an error to standard error.
-pub(super) fn failed(error: impl Into<CommandError>) -> CommandOutcome {
+pub(in crate::cli) fn failed(error: impl Into<CommandError>) -> CommandOutcome {
     let _ = fail(error);
     CommandOutcome::Failed
 }
@@ -363,10 +363,11 @@ fn show(manifest: &DlqReplay, output: OutputFormat) -> CommandOutcome {
 
 async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<CommandOutcome, CommandError> {
     let cluster = arguments.cluster.connect().await?;
-    let capabilities = super::cluster::read_capabilities(&cluster, &manifest.spec.pipeline_ref.name).await;
+    let capabilities =
+        crate::cli::cluster::read_capabilities(&cluster, &manifest.spec.pipeline_ref.name).await;
     // A script that requests JSON or YAML reads the refusal from the resource's status.
     if arguments.output == OutputFormat::Text
-        && let Some(error) = actions::create::why_invalid(&cluster, &manifest).await
+        && let Some(error) = create::why_invalid(&cluster, &manifest).await
     {
         let why = match error {
             InvalidRun::Forbidden { .. } => arguments.cluster.with_kubectl_flags(error),
@@ -377,7 +378,7 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Comm
     if arguments.is_interactive() {
         return interactive::run(arguments, &cluster, manifest, capabilities).await;
     }
-    let created = actions::create::create(&cluster, manifest, arguments.name.is_none()).await?;
+    let created = create::create(&cluster, manifest, arguments.name.is_none()).await?;
     let name = created.metadata.name.clone().unwrap_or_default();
     let done = format!("dlqreplay/{name} created in namespace {}\n", cluster.namespace);
     let Some(until) = until(arguments) else {
@@ -402,8 +403,8 @@ async fn follow_existing(
         return Err(ReplayFlagError::FollowWithSettings.into());
     }
     let cluster = arguments.cluster.connect().await?;
-    let replay = actions::control::find_replay(&cluster, &spec.pipeline_ref.name).await?;
-    let capabilities = super::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
+    let replay = control::find_replay(&cluster, &spec.pipeline_ref.name).await?;
+    let capabilities = crate::cli::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
     let mut screen = arguments.screen(&replay, capabilities);
     screen.shown_plan = None;
     screen.follow(&cluster, &replay, until(arguments).unwrap_or(Until::Ended)).await

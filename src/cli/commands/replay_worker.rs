@@ -5,25 +5,25 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::audit_address::AuditAddress;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::settings::ReadResources;
+use redrive_worker::WorkerEnd;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
-use super::cluster::ClusterError;
-use super::log::{self, LOG, LOG_FORMAT, LogFormat};
-use super::signals::{SignalError, stop_on_signals};
-use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::chain;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::audit_address::AuditAddress;
+use crate::cli::cluster::ClusterError;
+use crate::cli::log::{LOG, LOG_FORMAT, LogFormat};
+use crate::cli::signals::{SignalError, stop_on_signals};
+use crate::cli::{CommandError, CommandOutcome, fail, log};
 use crate::controller::api_server_addresses;
 use crate::kubernetes::replay::{INTERRUPTED, KubernetesWorkerError, MEMORY, WorkerInput, files, work};
 use crate::ops::kubernetes;
-use crate::replay_worker::WorkerEnd;
 
 #[derive(Debug, clap::Args)]
-pub(super) struct ReplayWorkerArguments {
+pub(in crate::cli) struct ReplayWorkerArguments {
     /// The replay's namespace.
     #[arg(long)]
     namespace: String,
@@ -54,7 +54,7 @@ pub(super) struct ReplayWorkerArguments {
     audit_vhost: Option<String>,
 
     /// The memory limit of the pod. Default: 256Mi.
-    #[arg(long, value_name = "SIZE", env = MEMORY, value_parser = super::units::worker_memory)]
+    #[arg(long, value_name = "SIZE", env = MEMORY, value_parser = crate::cli::render::units::worker_memory)]
     replay_memory: Option<u32>,
 
     /// Allow brokers at loopback, link-local and the API server's addresses.
@@ -72,7 +72,7 @@ pub(super) struct ReplayWorkerArguments {
 
 /// Why the process of a replay worker has failed.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum WorkerProcessError {
+pub(in crate::cli) enum WorkerProcessError {
     #[error(transparent)]
     Signals(#[from] SignalError),
     #[error(transparent)]
@@ -86,7 +86,7 @@ pub(super) enum WorkerProcessError {
 }
 
 /// Runs until the replay ends or a signal arrives. Only audit records go to standard output.
-pub(super) fn run(arguments: ReplayWorkerArguments) -> ExitCode {
+pub(in crate::cli) fn run(arguments: ReplayWorkerArguments) -> ExitCode {
     log::start_logging(EnvFilter::new(arguments.log.to_string()), arguments.log_format, None);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,

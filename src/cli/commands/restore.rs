@@ -7,24 +7,24 @@ mod unfinished;
 use std::collections::BTreeSet;
 
 use indicatif::ProgressBar;
+use redrive_brokers::interface::QueueWriteError;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::export::ExportReader;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
-pub(super) use self::command_error::RestoreCommandError;
+pub(in crate::cli) use self::command_error::RestoreCommandError;
 use self::unfinished::UnfinishedArchiveArguments;
-use super::accept_loss::{ExitArgument, to_accepted_losses};
-use super::broker_access::BrokerAccess;
-use super::cluster::Cluster;
-use super::queue_access::{ChosenQueue, QueueArguments, report_lock_wait};
 use super::replay::text::clean;
-use super::signals::stop_on_signals;
-use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::restore::{
     CheckedExport, ExportFile, ExportMessages, QueueRestore, RestoreContext, RestoreError, RestoreEvent,
 };
-use crate::brokers::interface::QueueWriteError;
+use crate::cli::cluster::Cluster;
+use crate::cli::flags::accept_loss::{ExitArgument, to_accepted_losses};
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::flags::queue_access::{ChosenQueue, QueueArguments, report_lock_wait};
+use crate::cli::signals::stop_on_signals;
+use crate::cli::{CommandError, CommandOutcome, fail, print};
 
 const AFTER_HELP: &str = "\
 The command checks the whole file, and then adds its messages, in order, to the
@@ -47,7 +47,7 @@ Exit codes:
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP, mut_arg("from", |place| place.long("to")))]
-pub(super) struct RestoreArguments {
+pub(in crate::cli) struct RestoreArguments {
     /// The output of redrive export, plain or compressed with gzip, or - for standard input.
     file: String,
 
@@ -88,8 +88,8 @@ pub(super) struct RestoreArguments {
     cluster: Cluster,
 }
 
-pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
-    super::block_on(restore(arguments)).unwrap_or_else(fail)
+pub(in crate::cli) fn run(arguments: &RestoreArguments) -> CommandOutcome {
+    crate::cli::block_on(restore(arguments)).unwrap_or_else(fail)
 }
 
 async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, CommandError> {

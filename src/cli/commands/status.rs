@@ -10,19 +10,19 @@ use std::io::IsTerminal as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_brokers::interface::BrokerError;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::broker_access::BrokerAccess;
-use super::cluster::{Cluster, ClusterError};
-use super::output::OutputFormat;
 use super::replay::text::{clean, lines};
-use super::signals::stop_on_signals;
-use super::table::table;
-use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::ActionError;
 use crate::actions::overview::OverviewMonitor;
-use crate::brokers::interface::BrokerError;
+use crate::cli::cluster::{Cluster, ClusterError};
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::render::output::OutputFormat;
+use crate::cli::render::table::table;
+use crate::cli::signals::stop_on_signals;
+use crate::cli::{CommandError, CommandOutcome, fail};
 
 const AFTER_HELP: &str = "\
 The command lists pipelines with their causes, dead-letter queues without a
@@ -51,7 +51,7 @@ const BROKER_WAIT: Duration = Duration::from_secs(120);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct StatusArguments {
+pub(in crate::cli) struct StatusArguments {
     /// With --broker: list only this vhost of RabbitMQ. Default: the vhost in the broker's address, or all.
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
@@ -83,7 +83,7 @@ const ADD_BROKER: &str = "Without a cluster, add --broker http://USER@HOST:15672
 
 /// Why `redrive status` has no list.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum StatusCommandError {
+pub(in crate::cli) enum StatusCommandError {
     #[error("with --broker the command uses no cluster: remove {0}")]
     ClusterFlagWithBroker(&'static str),
     #[error("--vhost needs --broker")]
@@ -102,8 +102,8 @@ pub(super) enum StatusCommandError {
     ListQueues { source: Box<BrokerError>, suggestion: String },
 }
 
-pub(super) fn run(arguments: &StatusArguments) -> CommandOutcome {
-    super::block_on(show(arguments)).unwrap_or_else(fail)
+pub(in crate::cli) fn run(arguments: &StatusArguments) -> CommandOutcome {
+    crate::cli::block_on(show(arguments)).unwrap_or_else(fail)
 }
 
 /// One list, in all output formats.

@@ -1,20 +1,19 @@
 //! `redrive cancel`, `suspend` and `resume`: control a replay.
 
 use kube::ResourceExt;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplayOperation};
 
-use super::cluster::Cluster;
-use super::print;
 use super::replay::{failed, text};
-use crate::actions::control::{ReplayAction, change, find_replay};
-use crate::cli::CommandOutcome;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ReplayOperation};
+use crate::actions::replay::control::{ReplayAction, change, find_replay};
+use crate::cli::cluster::Cluster;
+use crate::cli::{CommandOutcome, print};
 
 #[derive(Debug, clap::Args)]
-pub(super) struct ReplayControlArguments {
+pub(in crate::cli) struct ReplayControlArguments {
     /// The replay's name, or the name of a pipeline with one open replay.
-    #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
+    #[arg(add = crate::cli::flags::completion::replays(), value_parser = crate::cli::flags::names::replay)]
     name: String,
 
     #[command(flatten)]
@@ -22,7 +21,7 @@ pub(super) struct ReplayControlArguments {
 }
 
 /// Changes the replay, unless it has ended.
-pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> CommandOutcome {
     let changed = async {
         let cluster = arguments.cluster.connect().await?;
         let replay = find_replay(&cluster, &arguments.name).await?;
@@ -34,7 +33,7 @@ pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> C
         ));
         Ok(CommandOutcome::Success)
     };
-    super::block_on(changed).unwrap_or_else(failed)
+    crate::cli::block_on(changed).unwrap_or_else(failed)
 }
 
 /// `replay` is the state before the action.

@@ -5,17 +5,17 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use serde::Serialize;
 
-use super::cluster::{Cluster, ClusterError, answered};
-use super::output::OutputFormat;
-use super::{CommandError, CommandOutcome};
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
+use crate::cli::cluster::{Cluster, ClusterError, answered};
+use crate::cli::render::output::OutputFormat;
+use crate::cli::{CommandError, CommandOutcome};
 
 /// The label selector for the chart's Deployment.
-pub(super) const SELECTOR: &str = "app.kubernetes.io/name=redrive";
+pub(in crate::cli) const SELECTOR: &str = "app.kubernetes.io/name=redrive";
 const VERSION: &str = "app.kubernetes.io/version";
 
 #[derive(Debug, clap::Args)]
-pub(super) struct VersionArguments {
+pub(in crate::cli) struct VersionArguments {
     /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: OutputFormat,
@@ -41,8 +41,8 @@ struct Operator {
     image: String,
 }
 
-pub(super) fn run(arguments: &VersionArguments) -> CommandOutcome {
-    let (operators, error) = match super::block_on(operators(&arguments.cluster)) {
+pub(in crate::cli) fn run(arguments: &VersionArguments) -> CommandOutcome {
+    let (operators, error) = match crate::cli::block_on(operators(&arguments.cluster)) {
         Ok(operators) => (operators, None),
         Err(error) => (Vec::new(), Some(error.to_string())),
     };
@@ -55,12 +55,12 @@ async fn operators(cluster: &Cluster) -> Result<Vec<Operator>, CommandError> {
 }
 
 /// The operators that the chart has installed; for a user who may not list all, those of the user's namespace.
-pub(super) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, ClusterError> {
+pub(in crate::cli) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, ClusterError> {
     labelled_deployments(cluster, SELECTOR).await
 }
 
 /// Lists all namespaces, or the user's namespace if that is forbidden.
-pub(super) async fn labelled_deployments(
+pub(in crate::cli) async fn labelled_deployments(
     cluster: &Connected,
     selector: &str,
 ) -> Result<Vec<Deployment>, ClusterError> {
@@ -76,12 +76,12 @@ pub(super) async fn labelled_deployments(
 }
 
 /// The vhost of an operator's audit stream, and the name of its Secret.
-pub(super) fn audit_settings(deployment: &Deployment) -> Option<(String, String)> {
+pub(in crate::cli) fn audit_settings(deployment: &Deployment) -> Option<(String, String)> {
     variable(deployment, "REDRIVE_AUDIT_VHOST").zip(variable(deployment, "REDRIVE_AUDIT_SECRET"))
 }
 
 /// An environment variable of an operator, unless it is empty.
-pub(super) fn variable(deployment: &Deployment, name: &str) -> Option<String> {
+pub(in crate::cli) fn variable(deployment: &Deployment, name: &str) -> Option<String> {
     let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
     let mut variables = pod.containers.iter().flat_map(|one| one.env.iter().flatten());
     variables.find(|variable| variable.name == name)?.value.clone().filter(|value| !value.is_empty())

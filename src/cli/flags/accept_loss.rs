@@ -1,9 +1,9 @@
 //! The flag `--accept-loss` of replays and restores.
 
-use crate::resources::AcceptedLoss;
+use redrive_resources::AcceptedLoss;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
-pub(super) enum ExitArgument {
+pub(in crate::cli) enum ExitArgument {
     Rejection,
     Expiry,
     Overflow,
@@ -12,7 +12,7 @@ pub(super) enum ExitArgument {
 }
 
 /// Converts the flag's values and removes duplicates.
-pub(super) fn to_accepted_losses(exits: &[ExitArgument]) -> Vec<AcceptedLoss> {
+pub(in crate::cli) fn to_accepted_losses(exits: &[ExitArgument]) -> Vec<AcceptedLoss> {
     let distinct = std::collections::BTreeSet::from_iter(exits);
     let to_loss = |exit: &ExitArgument| match exit {
         ExitArgument::Rejection => AcceptedLoss::Rejection,

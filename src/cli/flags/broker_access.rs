@@ -1,10 +1,10 @@
 //! Credentials for a broker: from flags and variables, or from a pipeline's Secret.
 
-pub(super) mod address;
+pub(in crate::cli) mod address;
 mod error;
-pub(super) mod kafka;
+pub(in crate::cli) mod kafka;
 mod missing_dlq;
-pub(super) mod nats;
+pub(in crate::cli) mod nats;
 mod sqs;
 
 use std::io::{self, IsTerminal as _};
@@ -12,26 +12,27 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use console::Term;
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::sqs::format::address::SqsAddress;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::interface::{BrokerError, Capabilities};
+use redrive_brokers::nats_url::NatsUrl;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::text_file;
+use redrive_brokers::text_file::NotText;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::sqs::format::address::SqsAddress;
+use redrive_resources::{Broker, KafkaBroker, NatsBroker, RetryPipeline, SqsBroker};
 
 use self::address::GivenAddress;
-pub(super) use self::error::BrokerAccessError;
+pub(in crate::cli) use self::error::BrokerAccessError;
 use self::kafka::KafkaArguments;
 use self::nats::NatsArguments;
-use super::escape::clean;
-use super::suggested_command::SuggestedCommand;
-use crate::actions::cluster::Connected;
-use crate::actions::credentials;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::error::ActionError;
-use crate::actions::port_forward::ReachedBroker;
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::{BrokerError, Capabilities};
-use crate::brokers::nats_url::NatsUrl;
-use crate::brokers::rabbitmq::Endpoint;
-use crate::brokers::rabbitmq::connection::EndpointParts;
-use crate::brokers::text_file::{self, NotText};
-use crate::resources::{Broker, KafkaBroker, NatsBroker, RetryPipeline, SqsBroker};
+use crate::cli::render::escape::clean;
+use crate::cli::render::suggested_command::SuggestedCommand;
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";
@@ -42,7 +43,7 @@ static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
 
 /// Flags for a broker and a user on it.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(super) struct BrokerAccess {
+pub(in crate::cli) struct BrokerAccess {
     /// RabbitMQ's management UI as http://USER@HOST:15672, or kafka://HOST:PORT, sqs://REGION or nats://HOST:PORT.
     /// RabbitMQ also accepts an AMQP URL, and Amazon SQS a queue's URL or ARN. For NATS with TLS, write
     /// tls://HOST:PORT. Separate several servers of NATS with commas.
@@ -80,7 +81,7 @@ pub(super) struct BrokerAccess {
     client_key: Option<PathBuf>,
 
     #[command(flatten)]
-    pub(super) kafka: KafkaArguments,
+    pub(in crate::cli) kafka: KafkaArguments,
 
     #[command(flatten)]
     nats: NatsArguments,
@@ -92,13 +93,13 @@ pub(super) struct BrokerAccess {
 
 impl BrokerAccess {
     /// Whether a flag names the broker.
-    pub(super) fn is_given(&self) -> bool {
+    pub(in crate::cli) fn is_given(&self) -> bool {
         self.is_sqs() || self.kafka_url().is_some() || self.broker.as_ref().is_some_and(|uri| !uri.is_empty())
     }
 
     /// Fills unset flags from REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI and REDRIVE_BROKER_CA. Not for commands that
     /// use the broker of a pipeline in the cluster, which may be a different broker.
-    pub(super) fn or_environment(self) -> Self {
+    pub(in crate::cli) fn or_environment(self) -> Self {
         if self.is_sqs() {
             return self;
         }
@@ -121,7 +122,7 @@ impl BrokerAccess {
     }
 
     /// Known without a connection, so that a command can refuse its flags first.
-    pub(super) fn capabilities(&self) -> Capabilities {
+    pub(in crate::cli) fn capabilities(&self) -> Capabilities {
         if self.is_sqs() {
             Capabilities::SQS
         } else if self.kafka_url().is_some() {
@@ -134,7 +135,7 @@ impl BrokerAccess {
     }
 
     /// Fails for the first flag that is paired with `true`.
-    pub(super) fn refuse_flags(
+    pub(in crate::cli) fn refuse_flags(
         &self,
         flags: impl IntoIterator<Item = (&'static str, bool)>,
     ) -> Result<(), BrokerAccessError> {
@@ -142,7 +143,7 @@ impl BrokerAccess {
     }
 
     /// The broker that the flags name, of any product. It is no error if the broker is down.
-    pub(super) async fn any_endpoint(&self) -> Result<Option<BrokerEndpoint>, BrokerAccessError> {
+    pub(in crate::cli) async fn any_endpoint(&self) -> Result<Option<BrokerEndpoint>, BrokerAccessError> {
         if let Some(endpoint) = self.other_endpoint()? {
             return Ok(Some(endpoint));
         }
@@ -175,7 +176,7 @@ impl BrokerAccess {
     }
 
     /// The RabbitMQ broker that the flags name. Errors omit the address, which may contain a password.
-    pub(super) fn endpoint(&self) -> Result<Option<Endpoint>, BrokerAccessError> {
+    pub(in crate::cli) fn endpoint(&self) -> Result<Option<Endpoint>, BrokerAccessError> {
         if self.capabilities() != Capabilities::RABBITMQ {
             return Err(BrokerAccessError::NeedsRabbitMq);
         }
@@ -193,12 +194,12 @@ impl BrokerAccess {
     }
 
     /// Like [`Self::endpoint`], but fails without `--broker`.
-    pub(super) fn required_endpoint(&self) -> Result<Endpoint, BrokerAccessError> {
+    pub(in crate::cli) fn required_endpoint(&self) -> Result<Endpoint, BrokerAccessError> {
         self.endpoint()?.ok_or(BrokerAccessError::MissingBroker)
     }
 
     /// Connects to the broker of the flags. From then on, the command's output has that broker's words.
-    pub(super) async fn connect(&self) -> Result<ReachedBroker, BrokerAccessError> {
+    pub(in crate::cli) async fn connect(&self) -> Result<ReachedBroker, BrokerAccessError> {
         let Some(endpoint) = self.other_endpoint()? else { return self.connect_to_rabbitmq().await };
         let broker = ReachedBroker::direct(endpoint);
         broker.client().id().await.map_err(BrokerAccessError::Connection)?;
@@ -206,7 +207,7 @@ impl BrokerAccess {
     }
 
     /// As [`Self::required_endpoint`], with the AMQP port that the broker reports.
-    pub(super) async fn connect_to_rabbitmq(&self) -> Result<ReachedBroker, BrokerAccessError> {
+    pub(in crate::cli) async fn connect_to_rabbitmq(&self) -> Result<ReachedBroker, BrokerAccessError> {
         let mut endpoint = self.required_endpoint()?;
         let Err(error) = self.ask_amqp_port(&mut endpoint).await else {
             return Ok(ReachedBroker::direct(endpoint));
@@ -224,7 +225,7 @@ impl BrokerAccess {
     /// Connects to the broker of the flags or environment variables, and returns it with the vhost and the queue's
     /// name. The vhost is `vhost`, else that in the address, else `/`. If the queue does not exist, the error suggests
     /// the nearest name.
-    pub(super) async fn find_queue(
+    pub(in crate::cli) async fn find_queue(
         &self,
         vhost: Option<&str>,
         queue: &str,
@@ -244,7 +245,7 @@ impl BrokerAccess {
     }
 
     /// Sets the AMQP port that the broker reports. Ignores errors, for commands that start even if the broker is down.
-    pub(super) async fn with_amqp_port(&self, mut endpoint: Endpoint) -> Endpoint {
+    pub(in crate::cli) async fn with_amqp_port(&self, mut endpoint: Endpoint) -> Endpoint {
         let _ = self.ask_amqp_port(&mut endpoint).await;
         endpoint
     }
@@ -261,13 +262,13 @@ impl BrokerAccess {
     }
 
     /// The vhost that an address names. Without a user, `--amqp` names only a listener, as in a Secret.
-    pub(super) fn vhost(&self) -> Option<String> {
+    pub(in crate::cli) fn vhost(&self) -> Option<String> {
         self.addresses()
             .find_map(|(flag, given)| given.vhost.filter(|_| flag == "--broker" || given.user.is_some()))
     }
 
     /// Fails if an address names a different vhost than that of the pipeline which the command would change.
-    pub(super) fn require_vhost(&self, of_pipeline: &str) -> Result<(), BrokerAccessError> {
+    pub(in crate::cli) fn require_vhost(&self, of_pipeline: &str) -> Result<(), BrokerAccessError> {
         match self.vhost().filter(|vhost| vhost != of_pipeline) {
             Some(in_address) => {
                 Err(BrokerAccessError::OtherVhost { in_address, of_pipeline: of_pipeline.to_owned() })
@@ -277,7 +278,7 @@ impl BrokerAccess {
     }
 
     /// The queue, if `--broker` is the address of its page in the management UI, or its URL or ARN.
-    pub(super) fn queue(&self) -> Option<String> {
+    pub(in crate::cli) fn queue(&self) -> Option<String> {
         if self.is_sqs() {
             // `find_queue` reports why an address is invalid.
             return self.only_queue(None).unwrap_or_else(|_| self.broker.clone());
@@ -286,12 +287,12 @@ impl BrokerAccess {
     }
 
     /// A command for a queue of this broker. It contains no password.
-    pub(super) fn command(&self, name: &str, vhost: &str, queue: &str) -> SuggestedCommand {
+    pub(in crate::cli) fn command(&self, name: &str, vhost: &str, queue: &str) -> SuggestedCommand {
         self.command_with(&[name], vhost, queue)
     }
 
     /// As [`Self::command`], with positional arguments after the name.
-    pub(super) fn command_with(&self, words: &[&str], vhost: &str, queue: &str) -> SuggestedCommand {
+    pub(in crate::cli) fn command_with(&self, words: &[&str], vhost: &str, queue: &str) -> SuggestedCommand {
         let user = self.username.as_ref().or_else(|| TYPED_USER.get()?.as_ref());
         let files = [
             ("--password-file", &self.password_file),
@@ -324,7 +325,7 @@ impl BrokerAccess {
     }
 
     /// Reaches the broker that the flags name, or else the broker that the pipeline uses for replays.
-    pub(super) async fn reach(
+    pub(in crate::cli) async fn reach(
         &self,
         cluster: &Connected,
         pipeline: &RetryPipeline,
@@ -335,7 +336,7 @@ impl BrokerAccess {
     }
 
     /// Like [`Self::reach`], with a specific connection of the pipeline.
-    pub(super) async fn reach_with(
+    pub(in crate::cli) async fn reach_with(
         &self,
         cluster: &Connected,
         pipeline: &RetryPipeline,
@@ -365,7 +366,7 @@ impl BrokerAccess {
     }
 
     /// The suffix of an error that names the Secret or RabbitmqCluster of the connection. Empty if flags override it.
-    pub(super) fn connection_note(&self, broker: &Broker) -> String {
+    pub(in crate::cli) fn connection_note(&self, broker: &Broker) -> String {
         match broker {
             _ if self.is_given() => String::new(),
             Broker::SecretRef(secret)
@@ -443,7 +444,7 @@ impl BrokerAccess {
 }
 
 /// Fails for the first flag that is paired with `true`, because it does not apply to this broker.
-pub(super) fn refuse_flags(
+pub(in crate::cli) fn refuse_flags(
     broker: Capabilities,
     flags: impl IntoIterator<Item = (&'static str, bool)>,
 ) -> Result<(), BrokerAccessError> {
@@ -454,7 +455,10 @@ pub(super) fn refuse_flags(
 }
 
 /// A broker with a ledger identifies each message by its position.
-pub(super) fn check_message_ids(broker: Capabilities, ids: &[String]) -> Result<(), BrokerAccessError> {
+pub(in crate::cli) fn check_message_ids(
+    broker: Capabilities,
+    ids: &[String],
+) -> Result<(), BrokerAccessError> {
     let is_number = |text: &str| text.parse::<u64>().is_ok();
     let is_position = |id: &str| {
         id.split_once(':').is_some_and(|(partition, offset)| is_number(partition) && is_number(offset))
@@ -506,6 +510,6 @@ fn read_pem(flag: &'static str, file: Option<&Path>) -> Result<Option<Vec<u8>>, 
 mod tests;
 
 /// Whether a command for topologies refuses the flags under this heading of its help.
-pub(super) fn is_refused_heading(heading: &str, command: &str) -> bool {
+pub(in crate::cli) fn is_refused_heading(heading: &str, command: &str) -> bool {
     heading == kafka::HEADING || heading == nats::HEADING && command == "import"
 }

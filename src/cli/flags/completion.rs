@@ -10,13 +10,13 @@ use clap_complete::env::{Bash, EnvCompleter, Fish, Zsh};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 use kube::core::NamespaceResourceScope;
+use redrive_resources::{DlqReplay, RetryPipeline};
 use serde::de::DeserializeOwned;
 
-use super::cluster::{Cluster, answered};
 use super::help::with_help;
-use super::output::OutputError;
-use super::{Arguments, CommandOutcome, fail, print};
-use crate::resources::{DlqReplay, RetryPipeline};
+use crate::cli::cluster::{Cluster, answered};
+use crate::cli::render::output::OutputError;
+use crate::cli::{Arguments, CommandOutcome, fail, print};
 
 /// The shell's script sets this when it asks for completions.
 const VARIABLE: &str = "REDRIVE_COMPLETE";
@@ -37,7 +37,7 @@ const KUBECTL_SCRIPT: &str = "#!/bin/sh\nREDRIVE_COMPLETE=fish exec kubectl-redr
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(super) struct CompletionArguments {
+pub(in crate::cli) struct CompletionArguments {
     /// The shell, or kubectl.
     shell: Shell,
 }
@@ -50,7 +50,7 @@ enum Shell {
     Kubectl,
 }
 
-pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
+pub(in crate::cli) fn run(arguments: &CompletionArguments) -> CommandOutcome {
     let completer: &dyn EnvCompleter = match arguments.shell {
         Shell::Bash => &Bash,
         Shell::Zsh => &Zsh,
@@ -65,7 +65,7 @@ pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
 }
 
 /// Prints completions and exits the process if a shell has requested them.
-pub(super) fn answer_shell() {
+pub(in crate::cli) fn answer_shell() {
     // Includes the cluster flags, which may precede the subcommand.
     CompleteEnv::with_factory(|| Cluster::augment_args(with_help(Arguments::command(), true)))
         .var(VARIABLE)
@@ -73,12 +73,12 @@ pub(super) fn answer_shell() {
 }
 
 /// Completes the name of a pipeline.
-pub(super) fn pipelines() -> ArgValueCandidates {
+pub(in crate::cli) fn pipelines() -> ArgValueCandidates {
     ArgValueCandidates::new(names::<RetryPipeline>)
 }
 
 /// Completes the name of a replay.
-pub(super) fn replays() -> ArgValueCandidates {
+pub(in crate::cli) fn replays() -> ArgValueCandidates {
     ArgValueCandidates::new(names::<DlqReplay>)
 }
 
@@ -92,7 +92,7 @@ where
         let api = typed_cluster().connect().await?.api::<K>();
         answered(api.list_metadata(&ListParams::default().limit(MOST_NAMES))).await
     };
-    let listed = super::block_on(async {
+    let listed = crate::cli::block_on(async {
         match tokio::time::timeout(TIME_LIMIT, list).await {
             Ok(answer) => Ok(answer?.items),
             Err(_elapsed) => Ok(Vec::new()),
@@ -107,7 +107,7 @@ fn typed_cluster() -> Cluster {
     let words = std::env::args_os().skip_while(|word| word != "--").skip(1);
     let typed = Arguments::command()
         .ignore_errors(true)
-        .try_get_matches_from(super::verb_first(words.collect()))
+        .try_get_matches_from(crate::cli::verb_first(words.collect()))
         .ok();
     let subcommand = typed.as_ref().and_then(|typed| typed.subcommand());
     subcommand.and_then(|(_, flags)| Cluster::from_arg_matches(flags).ok()).unwrap_or_default()

@@ -1,23 +1,23 @@
 //! Offers to lift the delivery limit that keeps `redrive inspect` or `redrive export` from reading a queue.
 
+use redrive_brokers::interface::{BrokerError, ReplyCode};
+use redrive_brokers::rabbitmq::{Management, WhoAmI};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::Policy;
 use redrive_topology::queue_settings::{LiftingUserPolicy, SHOVEL_REMEDY};
 use redrive_topology::read_safety::{DeliveryLimit, read_refusals};
 
-use super::confirm::{ConfirmError, confirm, require_terminal};
-use super::escape::clean;
-use crate::actions::port_forward::ReachedBroker;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{BrokerError, ReplyCode};
-use crate::brokers::rabbitmq::{Management, WhoAmI};
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::cli::confirm::{ConfirmError, confirm, require_terminal};
+use crate::cli::render::escape::clean;
 
 /// The answer of a broker on which no user may change operator policies, such as Amazon MQ.
 const METHOD_NOT_ALLOWED: u16 = 405;
 
 /// Why a delivery limit was not lifted.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum DeliveryLimitError {
+pub(in crate::cli) enum DeliveryLimitError {
     #[error(transparent)]
     Confirm(#[from] ConfirmError),
     #[error("{danger} Your broker user may not lift that limit.\n{}", clean(.remedy))]
@@ -28,7 +28,7 @@ pub(super) enum DeliveryLimitError {
 
 /// Writes the policy if the limit is the only obstacle, and the flag or the user's answer permits it. In all other
 /// cases the read reports why it is refused.
-pub(super) async fn offer_to_lift(
+pub(in crate::cli) async fn offer_to_lift(
     queue: &ReadableQueue,
     broker: &ReachedBroker,
     has_flag: bool,

@@ -1,24 +1,24 @@
 //! The file of `--framework-headers`, which has the same lines as a pipeline's spec.
 
-use redrive_replay::framework::{FrameworkTable, PayloadField};
+use redrive_dead_letter::framework::{FrameworkTable, PayloadField};
+use redrive_resources::FrameworkHeaders;
 
-use super::escape::clean;
-use super::schema;
-use super::yaml::{self, Segment, YamlDocument};
 use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
-use crate::resources::FrameworkHeaders;
+use crate::cli::manifest::yaml::{Segment, YamlDocument};
+use crate::cli::manifest::{schema, yaml};
+use crate::cli::render::escape::clean;
 
 const FIELD: &str = "frameworkHeaders";
 const SIZE_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: "" };
 
 #[derive(Clone, Debug)]
-pub(super) struct FrameworkFile {
-    pub(super) path: String,
+pub(in crate::cli) struct FrameworkFile {
+    pub(in crate::cli) path: String,
     table: FrameworkTable,
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum FrameworkFileError {
+pub(in crate::cli) enum FrameworkFileError {
     #[error("name a file: standard input is needed for questions and passwords")]
     StandardInput,
     #[error("the file {0}")]
@@ -30,7 +30,7 @@ pub(super) enum FrameworkFileError {
 }
 
 impl FrameworkFile {
-    pub(super) fn read(path: &str) -> Result<Self, FrameworkFileError> {
+    pub(in crate::cli) fn read(path: &str) -> Result<Self, FrameworkFileError> {
         if path == "-" {
             return Err(FrameworkFileError::StandardInput);
         }
@@ -39,12 +39,12 @@ impl FrameworkFile {
     }
 
     /// Without a file, the table has only the built-in rows.
-    pub(super) fn table(file: Option<&Self>) -> FrameworkTable {
+    pub(in crate::cli) fn table(file: Option<&Self>) -> FrameworkTable {
         file.map(|file| file.table.clone()).unwrap_or_default()
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<FrameworkTable, FrameworkFileError> {
+pub(in crate::cli) fn parse(text: &str) -> Result<FrameworkTable, FrameworkFileError> {
     let Ok([document]) = <[YamlDocument; 1]>::try_from(yaml::documents(text)) else {
         return Err(FrameworkFileError::OtherContent);
     };

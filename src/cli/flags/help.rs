@@ -9,14 +9,14 @@ use clap::{Arg, ArgAction, Command};
 use self::commands::{CommandHelp, FIRST_EXAMPLES, GROUPS};
 use super::broker_access::is_refused_heading;
 
-pub(super) const ALL_FLAG: &str = "help-all";
+pub(in crate::cli) const ALL_FLAG: &str = "help-all";
 
 /// The commands for RabbitMQ's topology. They refuse the flags for Kafka, so their help omits them.
 const TOPOLOGY_COMMANDS: [&str; 4] = ["diff", "apply", "delete", "import"];
 
 /// Adds the help flags to all commands. `lists_all` must be true if the arguments contain `--help-all`, because the
 /// short help replaces the descriptions of flags.
-pub(super) fn with_help(root: Command, lists_all: bool) -> Command {
+pub(in crate::cli) fn with_help(root: Command, lists_all: bool) -> Command {
     let program = root.get_bin_name().unwrap_or(root.get_name()).to_owned();
     let with_program = |text: &str| text.replace("redrive ", &format!("{program} "));
     let root = root.mut_subcommands(|command| {

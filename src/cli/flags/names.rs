@@ -1,9 +1,9 @@
 //! Names of resources as kubectl takes them: `orders`, `rp/orders` or `retrypipeline.redrive.dev/orders`.
 
-use redrive_replay::sqs::format::address::SqsAddress;
+use redrive_dead_letter::sqs::format::address::SqsAddress;
 
 /// Parses the name of a pipeline.
-pub(super) fn pipeline(text: &str) -> Result<String, String> {
+pub(in crate::cli) fn pipeline(text: &str) -> Result<String, String> {
     if SqsAddress::is_meant(text) {
         return Err("this is an address of SQS: write --broker before it".to_owned());
     }
@@ -12,7 +12,7 @@ pub(super) fn pipeline(text: &str) -> Result<String, String> {
 }
 
 /// Parses the name of a replay.
-pub(super) fn replay(text: &str) -> Result<String, String> {
+pub(in crate::cli) fn replay(text: &str) -> Result<String, String> {
     name(text, ["dlqreplay", "dlqreplays", "dr"])
 }
 

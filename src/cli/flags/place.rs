@@ -2,11 +2,11 @@
 
 use std::str::FromStr;
 
-use crate::resources::{Category, ReplayFrom, TargetQueue};
+use redrive_resources::{Category, ReplayFrom, TargetQueue};
 
 /// A queue or exchange that a replay reads from or moves to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum QueueOrExchange {
+pub(in crate::cli) enum QueueOrExchange {
     /// The dead-letter queue.
     DeadLetter,
     /// The work queue.
@@ -62,7 +62,7 @@ impl FromStr for QueueOrExchange {
 
 impl QueueOrExchange {
     /// `None` unless a pipeline can keep dead letters there.
-    pub(super) fn to_source(&self) -> Option<ReplayFrom> {
+    pub(in crate::cli) fn to_source(&self) -> Option<ReplayFrom> {
         match self.clone() {
             Self::DeadLetter => Some(ReplayFrom::DeadLetter {}),
             Self::Quarantine(category) => Some(ReplayFrom::Quarantine(Category { category })),
@@ -74,7 +74,7 @@ impl QueueOrExchange {
 }
 
 /// Parses the name of one of a pipeline's queues for dead letters.
-pub(super) fn source(text: &str) -> Result<ReplayFrom, &'static str> {
+pub(in crate::cli) fn source(text: &str) -> Result<ReplayFrom, &'static str> {
     let place = text.parse().ok().and_then(|place: QueueOrExchange| place.to_source());
     place.ok_or("write dead-letter, quarantine:CATEGORY, parking-lot or queue:NAME")
 }

@@ -2,27 +2,27 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::{Capabilities, ScanError};
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_resources::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
 use tokio_util::sync::CancellationToken;
 
-use super::CommandError;
 use super::broker_access::{BrokerAccess, refuse_flags};
-use super::cluster::{Cluster, ClusterError, get_pipeline};
-use super::escape::clean;
 use super::framework_file::FrameworkFile;
 use super::place::source;
-use super::signals::stop_on_signals;
-use super::suggested_command::SuggestedCommand;
-use crate::actions::leased_read::describe_effects;
-use crate::actions::port_forward::ReachedBroker;
-use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::brokers::interface::{Capabilities, ScanError};
-use crate::resources::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
+use crate::actions::access::leased_read::describe_effects;
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::readable_queue::{ReadableQueue, ReadableQueueError};
+use crate::cli::CommandError;
+use crate::cli::cluster::{Cluster, ClusterError, get_pipeline};
+use crate::cli::render::escape::clean;
+use crate::cli::render::suggested_command::SuggestedCommand;
+use crate::cli::signals::stop_on_signals;
 
 /// Why the flags name no queue.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum QueueAccessError {
+pub(in crate::cli) enum QueueAccessError {
     #[error("name a pipeline, or a queue with --broker and --queue: `redrive status` lists them")]
     NoQueue,
     #[error("--vhost cannot be used with a pipeline")]
@@ -42,13 +42,13 @@ pub(super) enum QueueAccessError {
 /// A failed scan, with what the user needs to correct the connection.
 #[derive(Debug, thiserror::Error)]
 #[error("{source}{advice}")]
-pub(super) struct ExplainedScanError {
+pub(in crate::cli) struct ExplainedScanError {
     source: Box<ScanError>,
     advice: String,
 }
 
 #[derive(Debug, clap::Args)]
-pub(super) struct QueueArguments {
+pub(in crate::cli) struct QueueArguments {
     /// The pipeline's name.
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
@@ -77,7 +77,7 @@ pub(super) struct QueueArguments {
 }
 
 #[derive(Debug, clap::Args)]
-pub(super) struct QueueAccess {
+pub(in crate::cli) struct QueueAccess {
     #[command(flatten)]
     source: QueueArguments,
 
@@ -103,12 +103,12 @@ pub(super) struct QueueAccess {
 }
 
 /// A queue that is ready to be read.
-pub(super) struct ChosenQueue {
-    pub(super) queue: ReadableQueue,
-    pub(super) broker: ReachedBroker,
+pub(in crate::cli) struct ChosenQueue {
+    pub(in crate::cli) queue: ReadableQueue,
+    pub(in crate::cli) broker: ReachedBroker,
     /// Cancelled by the first Ctrl-C, so that the scan requeues its messages in order.
-    pub(super) stop: CancellationToken,
-    pub(super) pipeline: Option<RetryPipeline>,
+    pub(in crate::cli) stop: CancellationToken,
+    pub(in crate::cli) pipeline: Option<RetryPipeline>,
 }
 
 impl QueueArguments {
@@ -124,7 +124,7 @@ impl QueueArguments {
     }
 
     /// Finds the queue, reaches its broker, and lets `check` refuse it.
-    pub(super) async fn find(
+    pub(in crate::cli) async fn find(
         &self,
         access: &BrokerAccess,
         cluster: &Cluster,
@@ -167,7 +167,7 @@ impl QueueArguments {
 
 impl QueueAccess {
     /// As [`QueueArguments::find`], and prepares the queue for reading.
-    pub(super) async fn choose(
+    pub(in crate::cli) async fn choose(
         &self,
         access: &BrokerAccess,
         cluster: &Cluster,
@@ -197,7 +197,11 @@ impl QueueAccess {
     }
 
     /// The command that prints the code with which consumers report their errors to this queue.
-    pub(super) fn client_command(&self, queue: &ReadableQueue, cluster: &Cluster) -> SuggestedCommand {
+    pub(in crate::cli) fn client_command(
+        &self,
+        queue: &ReadableQueue,
+        cluster: &Cluster,
+    ) -> SuggestedCommand {
         let command = match &self.source.pipeline {
             Some(pipeline) => SuggestedCommand::new(&["client", pipeline]).with(cluster.flags()),
             None => SuggestedCommand::new(&["client"])
@@ -207,12 +211,12 @@ impl QueueAccess {
     }
 
     /// False for the other queues of a pipeline, such as its parking lot.
-    pub(super) fn is_dead_letter_queue(&self) -> bool {
+    pub(in crate::cli) fn is_dead_letter_queue(&self) -> bool {
         self.source.pipeline.is_none() || self.source.place() == (ReplayFrom::DeadLetter {})
     }
 
     /// An `export` or a `restore` of `name`, which is the dead-letter `queue` or another queue of its pipeline.
-    pub(super) fn command_on(
+    pub(in crate::cli) fn command_on(
         &self,
         words: &[&str],
         queue: &ReadableQueue,
@@ -229,7 +233,7 @@ impl QueueAccess {
     }
 
     /// The start of a command that replays messages of this queue.
-    pub(super) fn replay_command(
+    pub(in crate::cli) fn replay_command(
         &self,
         queue: &ReadableQueue,
         access: &BrokerAccess,
@@ -253,12 +257,12 @@ impl QueueAccess {
     }
 }
 
-pub(super) fn report_lock_wait(timeout: Duration) {
+pub(in crate::cli) fn report_lock_wait(timeout: Duration) {
     eprintln!("waiting up to {}s until a replay or another reader releases the queue", timeout.as_secs());
 }
 
 /// For a command whose purpose is to read the queue. Prints `effects` if the read is leased.
-pub(super) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker, effects: &str) {
+pub(in crate::cli) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker, effects: &str) {
     queue.is_requested = true;
     queue.on_wait = report_lock_wait;
     if broker.endpoint.capabilities().has_leased_reads {
@@ -274,15 +278,15 @@ pub(super) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker, ef
 
 impl ChosenQueue {
     /// Prints how the ledger and `--consumer-group` have affected a read.
-    pub(super) async fn report_omissions(&self, access: &BrokerAccess) {
+    pub(in crate::cli) async fn report_omissions(&self, access: &BrokerAccess) {
         access.report_omissions(&*self.broker.client(), &self.queue.name).await;
     }
 
-    pub(super) fn capabilities(&self) -> Capabilities {
+    pub(in crate::cli) fn capabilities(&self) -> Capabilities {
         self.broker.endpoint.capabilities()
     }
 
-    pub(super) async fn prepare(
+    pub(in crate::cli) async fn prepare(
         mut queue: ReadableQueue,
         broker: ReachedBroker,
         pipeline: Option<RetryPipeline>,
@@ -297,14 +301,14 @@ impl ChosenQueue {
 
     /// Prints the patch that meets these needs, unless the pipeline meets them. The command's own read reports other
     /// obstacles, and is more recent than the status.
-    pub(super) fn suggest_settings(&self, needs: &[PolicyNeed], cluster: &Cluster) {
+    pub(in crate::cli) fn suggest_settings(&self, needs: &[PolicyNeed], cluster: &Cluster) {
         if let Some(missing) = self.queue.missing_settings(needs) {
             eprintln!("note: {}", cluster.with_kubectl_flags(missing.describe_patch()));
         }
     }
 
     /// Adds the source of the connection settings to a scan error, so that the user can correct them.
-    pub(super) fn explain(&self, error: ScanError, access: &BrokerAccess) -> ExplainedScanError {
+    pub(in crate::cli) fn explain(&self, error: ScanError, access: &BrokerAccess) -> ExplainedScanError {
         let mut advice = self.broker.scan_advice(&error, self.pipeline.is_some());
         if let Some(pipeline) = &self.pipeline
             && !matches!(error, ScanError::Cancelled | ScanError::Unsafe(_) | ScanError::Failed(_))

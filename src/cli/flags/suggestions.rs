@@ -15,7 +15,7 @@ const FLAGS: [(&str, &str, &str); 3] = [
 ];
 
 /// Replaces clap's suggestion if the unknown word is listed. `arguments` begin with the binary and the command.
-pub(super) fn improve(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
+pub(in crate::cli) fn improve(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
     let has_refused =
         |kind, word: &str| matches!(error.get(kind), Some(ContextValue::String(typed)) if typed == word);
     let command = COMMANDS.iter().find(|(word, _)| has_refused(ContextKind::InvalidSubcommand, word));

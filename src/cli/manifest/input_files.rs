@@ -11,7 +11,7 @@ const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
 
 /// The flags that name manifests.
 #[derive(Clone, Debug, clap::Args)]
-pub(super) struct InputFiles {
+pub(in crate::cli) struct InputFiles {
     /// A file or directory of manifests, or - for standard input. Repeat the flag for several.
     #[arg(short = 'f', long = "file", visible_alias = "filename", value_name = "FILE", required = true)]
     files: Vec<String>,
@@ -22,12 +22,12 @@ pub(super) struct InputFiles {
 }
 
 impl InputFiles {
-    pub(super) fn one(file: &str) -> Self {
+    pub(in crate::cli) fn one(file: &str) -> Self {
         Self { files: vec![file.to_owned()], recursive: false }
     }
 
     /// The content of each file, with the file's name for error messages.
-    pub(super) fn read(&self) -> impl Iterator<Item = (String, Result<String, InputFileError>)> {
+    pub(in crate::cli) fn read(&self) -> impl Iterator<Item = (String, Result<String, InputFileError>)> {
         self.files.iter().flat_map(|argument| read(argument, self.recursive))
     }
 }

@@ -1,18 +1,18 @@
 //! Checks fields that exclude each other, as the CRD's validation rules do. `topology::validate` can't check them,
 //! because its input no longer has these fields.
 
-use crate::resources::rules::{
+use redrive_resources::rules::{
     EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, RECENT_ERRORS_NEED_RETRIES, RETENTION_NEEDS_OWN_QUEUE,
 };
-use crate::resources::{
+use redrive_resources::{
     ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url,
 };
 
 /// A field below `spec` and what to write instead.
-pub(super) type RuleViolation = (&'static str, &'static str);
+pub(in crate::cli) type RuleViolation = (&'static str, &'static str);
 
 /// All violations.
-pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
+pub(in crate::cli) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     let mut found = source(spec);
     if let Some(retry) = &spec.retry {
         found.extend(self::retry(retry));

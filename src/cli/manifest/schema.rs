@@ -6,16 +6,16 @@
 
 use std::sync::LazyLock;
 
+use redrive_resources::{Duration, crds, union_rule};
 use serde_json::{Map, Value};
 
 use super::yaml::Segment;
-use crate::resources::{Duration, crds, union_rule};
 
 /// A value that does not match the schema, with its path.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct SchemaMismatch {
-    pub(super) path: Vec<Segment>,
-    pub(super) message: String,
+pub(in crate::cli) struct SchemaMismatch {
+    pub(in crate::cli) path: Vec<Segment>,
+    pub(in crate::cli) message: String,
 }
 
 /// The schema of a RetryPipeline's spec.
@@ -30,7 +30,7 @@ static SPEC: LazyLock<Value> = LazyLock::new(|| {
 });
 
 /// Checks a RetryPipeline's spec. Null values are dropped first, as the API server does.
-pub(super) fn check_spec(spec: &mut Value) -> Vec<SchemaMismatch> {
+pub(in crate::cli) fn check_spec(spec: &mut Value) -> Vec<SchemaMismatch> {
     drop_nulls(spec);
     let mut check = SchemaCheck { path: vec![Segment::Key("spec".to_owned())], found: Vec::new() };
     check.value(spec, &SPEC);
@@ -43,7 +43,7 @@ pub(super) fn check_spec(spec: &mut Value) -> Vec<SchemaMismatch> {
 }
 
 /// Checks one field of a spec. Paths start at that field, and a null value is an error.
-pub(super) fn check_field(field: &str, value: &Value) -> Vec<SchemaMismatch> {
+pub(in crate::cli) fn check_field(field: &str, value: &Value) -> Vec<SchemaMismatch> {
     let mut check = SchemaCheck { path: vec![Segment::Key(field.to_owned())], found: Vec::new() };
     check.value(value, &SPEC["properties"][field]);
     check.found
@@ -222,7 +222,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::yaml::show;
+    use crate::cli::manifest::yaml::show;
 
     fn found(mut spec: Value) -> Vec<String> {
         check_spec(&mut spec)

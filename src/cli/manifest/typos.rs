@@ -1,8 +1,7 @@
 //! Typos that would otherwise cause a document to be skipped, or a misleading error.
 
+use redrive_resources::{GROUP, VERSION};
 use serde_json::{Map, Value};
-
-use crate::resources::{GROUP, VERSION};
 
 const KINDS: [&str; 4] = ["RetryPipeline", "DlqReplay", "CauseNoteSet", "ReplayHistory"];
 

@@ -18,30 +18,30 @@ const MOST_REPEATED: usize = 100_000;
 
 /// Why a document can't be read.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct YamlError {
+pub(in crate::cli) struct YamlError {
     /// The line, counted from 1.
-    pub(super) line: Option<usize>,
-    pub(super) message: String,
+    pub(in crate::cli) line: Option<usize>,
+    pub(in crate::cli) message: String,
 }
 
 /// A document that is not empty.
 #[derive(Debug)]
-pub(super) struct YamlDocument {
+pub(in crate::cli) struct YamlDocument {
     /// The document's number in the file, starting at 1.
-    pub(super) number: usize,
+    pub(in crate::cli) number: usize,
     /// Its content, with the lines of the values in it.
-    pub(super) content: Result<(Value, Lines), YamlError>,
+    pub(in crate::cli) content: Result<(Value, Lines), YamlError>,
 }
 
 /// One segment of the path to a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Segment {
+pub(in crate::cli) enum Segment {
     Key(String),
     Index(usize),
 }
 
 /// Shows a path as `spec.retry.delays[2]`.
-pub(super) fn show(path: &[Segment]) -> String {
+pub(in crate::cli) fn show(path: &[Segment]) -> String {
     let mut text = String::new();
     for segment in path {
         match segment {
@@ -54,7 +54,7 @@ pub(super) fn show(path: &[Segment]) -> String {
 }
 
 /// Parses a path in the format of [`show`].
-pub(super) fn path(text: &str) -> Vec<Segment> {
+pub(in crate::cli) fn path(text: &str) -> Vec<Segment> {
     let mut path = Vec::new();
     for part in text.split('.') {
         let mut pieces = part.split('[');
@@ -66,7 +66,7 @@ pub(super) fn path(text: &str) -> Vec<Segment> {
 
 /// The non-empty documents of a stream. Stops at a syntax error: the parser would continue, but the text that follows
 /// may belong to the invalid document.
-pub(super) fn documents(text: &str) -> Vec<YamlDocument> {
+pub(in crate::cli) fn documents(text: &str) -> Vec<YamlDocument> {
     let mut bytes = text.as_bytes();
     let numbers = DocumentNumbers::new(text);
     let mut documents = Vec::new();
@@ -175,14 +175,14 @@ impl DocumentNumbers {
 
 /// The line numbers of a value and of its nested values.
 #[derive(Debug)]
-pub(super) struct Lines {
+pub(in crate::cli) struct Lines {
     line: usize,
     parts: Vec<(Segment, Lines)>,
 }
 
 impl Lines {
     /// The line of the value at `path`, or of its nearest existing ancestor.
-    pub(super) fn of(&self, path: &[Segment]) -> Option<usize> {
+    pub(in crate::cli) fn of(&self, path: &[Segment]) -> Option<usize> {
         let mut here = self;
         for (index, segment) in path.iter().enumerate() {
             match here.part(segment) {
@@ -194,7 +194,7 @@ impl Lines {
     }
 
     /// The lines of a part of the value.
-    pub(super) fn part(&self, segment: &Segment) -> Option<&Self> {
+    pub(in crate::cli) fn part(&self, segment: &Segment) -> Option<&Self> {
         let first = if let Segment::Index(index) = segment { *index } else { 0 };
         self.parts.iter().skip(first).find(|(known, _)| known == segment).map(|(_, lines)| lines)
     }

@@ -1,8 +1,8 @@
 //! The row of a cause in a table.
 
 use jiff::Timestamp;
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::words::BrokerWords;
 
 use super::escape::clean;
 use super::table::table;
@@ -12,10 +12,10 @@ use super::units;
 const ERROR_COLUMNS: usize = 60;
 
 /// Why retrying messages have a row of their own.
-pub(super) const RETRYING: &str = "cause not known yet";
+pub(in crate::cli) const RETRYING: &str = "cause not known yet";
 
 /// `below` returns the lines under the row of a cause.
-pub(super) fn cause_table(
+pub(in crate::cli) fn cause_table(
     rows: &[CauseRow],
     below: impl Fn(&CauseRow) -> Vec<String>,
     now: Timestamp,
@@ -34,7 +34,7 @@ pub(super) fn cause_table(
 }
 
 /// The id, the count, first seen, last seen, and the error.
-pub(super) fn cause_cells(row: &CauseRow, now: Timestamp) -> [String; 5] {
+pub(in crate::cli) fn cause_cells(row: &CauseRow, now: Timestamp) -> [String; 5] {
     let [first_seen, last_seen] = row.period.to_cells(now);
     // The text tells more than the package of a qualified type.
     let mut short = row.clone();

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::{CommandOutcome, fail, print};
+use crate::cli::{CommandOutcome, fail, print};
 
 /// Why the result of a command can't be encoded or written.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum OutputError {
+pub(in crate::cli) enum OutputError {
     #[error("standard output can't be written: {0}")]
     StandardOutput(#[source] io::Error),
     #[error("the resource can't be written: {0}")]
@@ -30,7 +30,7 @@ pub(super) enum OutputError {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum OutputFormat {
+pub(in crate::cli) enum OutputFormat {
     /// Plain text.
     #[default]
     Text,
@@ -42,7 +42,7 @@ pub(super) enum OutputFormat {
 
 impl OutputFormat {
     /// Prints a resource in the form that the API server accepts, or its text.
-    pub(super) fn print_resource(self, resource: &impl Serialize, text: &str) -> CommandOutcome {
+    pub(in crate::cli) fn print_resource(self, resource: &impl Serialize, text: &str) -> CommandOutcome {
         if self == Self::Text {
             return print(text);
         }
@@ -54,7 +54,7 @@ impl OutputFormat {
     }
 
     /// Prints a value, or its text.
-    pub(super) fn print(self, value: &impl Serialize, text: &str) -> CommandOutcome {
+    pub(in crate::cli) fn print(self, value: &impl Serialize, text: &str) -> CommandOutcome {
         match self {
             Self::Text => print(text),
             Self::Json => print_json(value),
@@ -64,7 +64,7 @@ impl OutputFormat {
 }
 
 /// Prints a value as JSON.
-pub(super) fn print_json(value: &impl Serialize) -> CommandOutcome {
+pub(in crate::cli) fn print_json(value: &impl Serialize) -> CommandOutcome {
     print_encoded(serde_json::to_string_pretty(value).map(|json| json + "\n").map_err(OutputError::Json))
 }
 

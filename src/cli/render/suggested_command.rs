@@ -7,20 +7,23 @@ use redrive_topology::formatting::shell_word;
 use super::escape::clean;
 
 /// The width of output for a terminal.
-pub(super) const TERMINAL_COLUMNS: usize = 100;
+pub(in crate::cli) const TERMINAL_COLUMNS: usize = 100;
 
 /// A command that can be pasted into a shell. The first element is the command, and each further one is a flag with its
 /// value.
 #[derive(Clone)]
-pub(super) struct SuggestedCommand(Vec<String>);
+pub(in crate::cli) struct SuggestedCommand(Vec<String>);
 
 impl SuggestedCommand {
-    pub(super) fn new(words: &[&str]) -> Self {
+    pub(in crate::cli) fn new(words: &[&str]) -> Self {
         let words: Vec<String> = words.iter().map(|word| clean(&shell_word(word))).collect();
         Self(vec![format!("redrive {}", words.join(" "))])
     }
 
-    pub(super) fn with(mut self, flags: impl IntoIterator<Item = (&'static str, impl AsRef<str>)>) -> Self {
+    pub(in crate::cli) fn with(
+        mut self,
+        flags: impl IntoIterator<Item = (&'static str, impl AsRef<str>)>,
+    ) -> Self {
         self.0.extend(flags.into_iter().map(|(flag, value)| {
             let separator = if value.as_ref().starts_with('-') { '=' } else { ' ' };
             format!("{flag}{separator}{}", clean(&shell_word(value.as_ref())))
@@ -29,24 +32,24 @@ impl SuggestedCommand {
     }
 
     /// For flags that are already quoted.
-    pub(super) fn with_quoted(mut self, flags: &[String]) -> Self {
+    pub(in crate::cli) fn with_quoted(mut self, flags: &[String]) -> Self {
         self.0.extend(flags.iter().map(|flag| clean(flag)));
         self
     }
 
-    pub(super) fn with_switch(mut self, flag: &str, is_set: bool) -> Self {
+    pub(in crate::cli) fn with_switch(mut self, flag: &str, is_set: bool) -> Self {
         self.0.extend(is_set.then(|| flag.to_owned()));
         self
     }
 
-    pub(super) fn pipe(mut self, mut reader: Self) -> Self {
+    pub(in crate::cli) fn pipe(mut self, mut reader: Self) -> Self {
         reader.0[0].insert_str(0, "| ");
         self.0.extend(reader.0);
         self
     }
 
     /// Formats the command indented, with continuation lines if it is too wide.
-    pub(super) fn to_block(&self) -> String {
+    pub(in crate::cli) fn to_block(&self) -> String {
         let mut lines: Vec<String> = Vec::new();
         for part in &self.0 {
             match lines.last_mut() {

@@ -6,7 +6,7 @@ use std::ops::Range;
 use console::{Alignment, measure_text_width, pad_str};
 
 /// Aligns the columns of `numbers` to the right, and all others to the left.
-pub(super) fn table<const N: usize>(rows: &[[String; N]], numbers: Range<usize>) -> String {
+pub(in crate::cli) fn table<const N: usize>(rows: &[[String; N]], numbers: Range<usize>) -> String {
     let width = |column: usize| rows.iter().map(|row| measure_text_width(&row[column])).max().unwrap_or(0);
     let widths: [usize; N] = std::array::from_fn(width);
     let mut out = String::new();

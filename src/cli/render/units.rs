@@ -7,9 +7,9 @@ use redrive_replay::count::with_separators;
 
 /// The RabbitMQ version to plan for without a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Version {
+pub(in crate::cli) struct Version {
     /// Major, minor, patch.
-    pub(super) numbers: (u32, u32, u32),
+    pub(in crate::cli) numbers: (u32, u32, u32),
     text: String,
 }
 
@@ -37,7 +37,7 @@ impl fmt::Display for Version {
 
 /// Messages per second.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct MessageRate(pub(super) f64);
+pub(in crate::cli) struct MessageRate(pub(in crate::cli) f64);
 
 impl FromStr for MessageRate {
     type Err = String;
@@ -59,7 +59,7 @@ impl FromStr for MessageRate {
 
 /// A number of bytes.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Size(pub(super) f64);
+pub(in crate::cli) struct Size(pub(in crate::cli) f64);
 
 impl FromStr for Size {
     type Err = String;
@@ -83,7 +83,7 @@ impl FromStr for Size {
 }
 
 /// Reads the memory limit of a replay worker, and returns it in MiB.
-pub(super) fn worker_memory(text: &str) -> Result<u32, String> {
+pub(in crate::cli) fn worker_memory(text: &str) -> Result<u32, String> {
     let in_unit = |(unit, factor)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(factor);
     let mebibytes = [("Mi", 1), ("Gi", 1_024)].into_iter().find_map(in_unit);
     mebibytes
@@ -93,7 +93,7 @@ pub(super) fn worker_memory(text: &str) -> Result<u32, String> {
 
 /// A share in percent.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Percent(pub(super) f64);
+pub(in crate::cli) struct Percent(pub(in crate::cli) f64);
 
 impl FromStr for Percent {
     type Err = String;
@@ -111,7 +111,7 @@ impl FromStr for Percent {
 
 /// A number of days.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Days(pub(super) f64);
+pub(in crate::cli) struct Days(pub(in crate::cli) f64);
 
 impl FromStr for Days {
     type Err = String;
@@ -128,7 +128,7 @@ fn positive(text: &str) -> Option<f64> {
 }
 
 /// Formats bytes in the largest binary unit that gives a value of at least 1, such as `1.5 KiB`.
-pub(super) fn bytes(number: f64) -> String {
+pub(in crate::cli) fn bytes(number: f64) -> String {
     const UNITS: [&str; 6] = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
     let mut number = number;
     let mut unit = 0;
@@ -140,7 +140,7 @@ pub(super) fn bytes(number: f64) -> String {
 }
 
 /// A count with commas between thousands.
-pub(super) fn count(number: f64) -> String {
+pub(in crate::cli) fn count(number: f64) -> String {
     with_separators(number.ceil())
 }
 

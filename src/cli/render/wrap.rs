@@ -5,15 +5,15 @@ use std::fmt::Write as _;
 use textwrap::{Options, WordSplitter};
 
 /// The line width of wrapped text, in columns.
-pub(super) const WIDTH: usize = 96;
+pub(in crate::cli) const WIDTH: usize = 96;
 
 /// Breaks only at spaces, so that names and addresses can be copied.
-pub(super) fn at_spaces(width: usize) -> Options<'static> {
+pub(in crate::cli) fn at_spaces(width: usize) -> Options<'static> {
     Options::new(width).break_words(false).word_splitter(WordSplitter::NoHyphenation)
 }
 
 /// Appends the text as one paragraph. Its first line starts with `mark`, and the others with `indent`.
-pub(super) fn fill(out: &mut String, mark: &str, indent: &str, text: &str) {
+pub(in crate::cli) fn fill(out: &mut String, mark: &str, indent: &str, text: &str) {
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
     let options = at_spaces(WIDTH).initial_indent(mark).subsequent_indent(indent);
     let _ = writeln!(out, "{}", textwrap::fill(&text, options));

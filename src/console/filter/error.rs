@@ -1,14 +1,14 @@
 //! Why a filter shows or selects no messages.
 
-use redrive_replay::cause::MAX_SELECTED_CAUSES;
+use redrive_dead_letter::cause::MAX_SELECTED_CAUSES;
+use redrive_dead_letter::message::fingerprint::InvalidFingerprint;
 use redrive_replay::inspection::search::TextSearchError;
-use redrive_replay::message::fingerprint::InvalidFingerprint;
+use redrive_resources::MAX_SELECTED_FINGERPRINTS;
+use redrive_resources::duration::NotADuration;
+use redrive_resources::rules::NO_CAUSE_ID;
 
 use super::NEWEST_FIRST;
 use crate::console::index::MAX_HEADER_BYTES;
-use crate::resources::MAX_SELECTED_FINGERPRINTS;
-use crate::resources::duration::NotADuration;
-use crate::resources::rules::NO_CAUSE_ID;
 
 /// The message is shown next to the search form.
 #[derive(Debug, thiserror::Error)]

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 
 /// The id of a scan is its start time, so a later scan has a higher id.
 #[derive(Default)]

@@ -1,18 +1,18 @@
 //! The parts of a message that only its own page shows.
 
-use redrive_replay::cause::CauseVariant;
-use redrive_replay::dead_letter::trace_link::trace_id;
-use redrive_replay::dead_letter::{history, rewrite};
+use redrive_dead_letter::cause::CauseVariant;
+use redrive_dead_letter::message::body::BodyFormat;
+use redrive_dead_letter::message::event::MessageEvent;
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::payload::Payload;
+use redrive_dead_letter::trace_link::trace_id;
+use redrive_dead_letter::{rewrite, timeline};
 use redrive_replay::inspection::export::{ExportRules, ExportedMessage, text_to_json};
 use redrive_replay::inspection::search::{SearchableText, body_start};
-use redrive_replay::message::body::BodyFormat;
-use redrive_replay::message::event::MessageEvent;
-use redrive_replay::message::{HeaderValue, Message};
-use redrive_replay::payload::Payload;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::access::readable_queue::ReadableQueue;
 
 /// The maximum number of body bytes that are shown.
 pub(super) const SHOWN_BODY_BYTES: usize = 64 << 10;
@@ -82,7 +82,7 @@ impl MessageDetails<ExportedMessage> {
             body_note,
             compression: text.compression.map(|compression| compression.name().to_owned()),
             converted_from: text.format.and_then(BodyFormat::converted_from).map(str::to_owned),
-            events: history::events(&message, &queue.frameworks),
+            events: timeline::events(&message, &queue.frameworks),
             set_aside: message
                 .properties
                 .header(rewrite::header::SET_ASIDE_AT)

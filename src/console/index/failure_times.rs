@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use redrive_replay::cause::activity::CauseEvidence;
+use redrive_dead_letter::cause::activity::CauseEvidence;
 
 #[derive(Default)]
 pub(in crate::console) struct FailureTimes(HashMap<Arc<str>, FailurePeriod>);

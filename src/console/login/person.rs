@@ -1,9 +1,9 @@
 //! The account, the name and the groups of a user, from verified claims.
 
+use redrive_resources::{MAX_ACCOUNT_FIELD, OidcAccount};
 use serde_json::Value;
 
 use crate::console::settings::{OidcSettings, TeamSettings};
-use crate::resources::{MAX_ACCOUNT_FIELD, OidcAccount};
 
 const MAX_NAME_BYTES: usize = 200;
 const GOOGLE_ISSUER: &str = "https://accounts.google.com";

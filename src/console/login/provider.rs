@@ -16,6 +16,7 @@ use openidconnect::{
     EndpointNotSet, EndpointSet, IdTokenVerifier, JsonWebKeySet, Nonce, OAuth2TokenResponse as _,
     PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope, SubjectIdentifier, UserInfoClaims,
 };
+use redrive_brokers::text_file;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use tokio::sync::Mutex;
@@ -25,7 +26,6 @@ use super::provider_error::ProviderError::{self, InvalidToken, NoToken, NoUserin
 use super::setup_error::LoginSetupError;
 use super::signing_key::ProviderSigningKey;
 use super::transport::ProviderTransport;
-use crate::brokers::text_file;
 use crate::console::settings::OidcSettings;
 
 /// How long a discovery result is cached. It is short, so that visitors aren't sent to a provider that is down.

@@ -10,8 +10,7 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use axum::http::HeaderMap;
-
-use crate::resources::OidcAccount;
+use redrive_resources::OidcAccount;
 
 pub(super) const WINDOW: Duration = Duration::from_secs(60);
 const CLIENT_LIMIT: usize = 30;

@@ -51,8 +51,9 @@ impl LoginSessions {
 
 #[cfg(test)]
 mod tests {
+    use redrive_resources::OidcAccount;
+
     use super::*;
-    use crate::resources::OidcAccount;
 
     #[test]
     fn many_logins_of_one_user_displace_only_that_users_sessions() {

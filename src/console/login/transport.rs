@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use openidconnect::{AsyncHttpClient, HttpRequest, HttpResponse};
+use redrive_brokers::text_file;
 use reqwest::{Certificate, Client};
 use tokio::sync::Semaphore;
 
 use super::setup_error::LoginSetupError;
-use crate::brokers::text_file;
 use crate::console::settings::{OidcSettings, is_confidential};
 
 /// The timeout of a call, including the wait for a free slot.

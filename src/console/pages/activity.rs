@@ -4,19 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use maud::{Markup, html};
-use redrive_replay::cause::Cause;
-use redrive_replay::cause::activity::CauseActivity;
-use redrive_replay::cause::row::SeenPeriod;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::cause::activity::CauseActivity;
+use redrive_dead_letter::cause::row::SeenPeriod;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::{RetryPipeline, Selection};
 
 use super::parts::{ago, counted, number};
 use super::suggested_pace::SuggestedPace;
 use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
-use crate::resources::RetryPipeline;
-use crate::resources::Selection;
 
 /// The maximum number of causes that a warning names.
 const MAX_NAMES: usize = 3;

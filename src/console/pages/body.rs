@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::sync::LazyLock;
 
 use encoding_rs::{Encoding, UTF_8};
-use redrive_replay::message::body;
+use redrive_dead_letter::message::body;
 use regex::{Captures, Regex};
 
 /// The number of bytes per line in a hex dump.

@@ -2,11 +2,11 @@
 
 use axum::extract::{Path, Query, State};
 use maud::{Markup, html};
-use redrive_replay::cause::activity::CauseActivity;
-use redrive_replay::cause::row::{describe_percent, percent};
-use redrive_replay::cause::{Cause, cause_of_id};
+use redrive_dead_letter::cause::activity::CauseActivity;
+use redrive_dead_letter::cause::row::{describe_percent, percent};
+use redrive_dead_letter::cause::{Cause, cause_of_id};
+use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_replay::inspection::body_traits::TraitCount;
-use redrive_replay::words::{BrokerWords, capitalized};
 
 use super::activity::{first_seen, last_seen, new_mark};
 use super::cause_groups::{CauseOrder, MessageGroup};

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use redrive_replay::cause::row::SeenPeriod;
-use redrive_replay::cause::{Cause, CauseVariant, cause_of_id, group_similar};
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::cause::row::SeenPeriod;
+use redrive_dead_letter::cause::{Cause, CauseVariant, cause_of_id, group_similar};
 
-use crate::brokers::interface::Capabilities;
 use crate::console::error::PageError;
 use crate::console::index::{MessageIndex, MessageRow, seen_period};
 

@@ -1,9 +1,9 @@
 //! The charts of failure times and of a queue's depth. Each has a scale, and shades the time that was not read.
 
 use maud::{Markup, html};
+use redrive_resources::{ConsumerStatus, RetryPipeline, timestamp};
 
 use super::parts::{date, number};
-use crate::resources::{ConsumerStatus, RetryPipeline, timestamp};
 
 /// The maximum number of bars in a chart of failures.
 const BARS: u64 = 40;

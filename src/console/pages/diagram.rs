@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use redrive_replay::words::capitalized;
-
-use super::parts::{ago, number, seconds, split_words};
-use crate::actions::leased_read::mark_count;
-use crate::console::filter::MessageFilter;
-use crate::resources::conditions::PipelineCondition;
-use crate::resources::{
+use redrive_dead_letter::words::capitalized;
+use redrive_resources::conditions::PipelineCondition;
+use redrive_resources::{
     Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue,
 };
+
+use super::parts::{ago, number, seconds, split_words};
+use crate::actions::access::leased_read::mark_count;
+use crate::console::filter::MessageFilter;
 
 /// The conditions that can report a problem, each with the status that means a problem and the tone of its badge.
 const PROBLEMS: [(PipelineCondition, &str, &str); 8] = [

@@ -7,7 +7,10 @@ use axum::extract::{Query, State};
 use axum::http::Uri;
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplayOperation, ReplaySummary};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
@@ -16,17 +19,14 @@ use super::planned_messages::PlannedSection;
 use super::replay::ReplayPageQuery;
 use super::replay_causes::{NewFailures, planned_causes};
 use super::{ConsoleState, PageResult, edit, replay_result, replay_sections as sections};
-use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
-use crate::actions::explanation::ExplanationLine;
-use crate::brokers::interface::Capabilities;
+use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
+use crate::actions::replay::explanation::ExplanationLine;
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
 use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::state::Console;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
 pub(super) fn find(console: &Console, path: &str) -> Result<Arc<ConsoleReplay>, PageError> {
     let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == path).cloned();

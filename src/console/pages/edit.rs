@@ -4,19 +4,19 @@ mod error;
 mod review;
 
 use maud::{Markup, html};
-use redrive_replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
-use redrive_replay::edit::json_difference::{differences, to_patch};
-use redrive_replay::payload::EnvelopeFields;
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_dead_letter::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
+use redrive_dead_letter::edit::json_difference::{differences, to_patch};
+use redrive_dead_letter::payload::EnvelopeFields;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::{EditedHeader, ReplayEdit, ReplayPolicy};
 use serde::Deserialize;
 
 use self::error::EditFormError;
 pub(super) use self::review::EditReview;
 use super::body::FormattedBody;
-use crate::actions::edit_examples::{EditExample, describe_edit};
+use crate::actions::replay::edit_examples::{EditExample, describe_edit};
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
-use crate::resources::{EditedHeader, ReplayEdit, ReplayPolicy};
 
 const EXAMPLE_PATCH: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
 

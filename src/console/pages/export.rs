@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 
 use super::{ConsoleState, PageResult};
 use crate::actions::error::ActionError;
-use crate::actions::export::MessageExport;
+use crate::actions::read::export::MessageExport;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::team::MessageData;

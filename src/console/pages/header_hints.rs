@@ -1,8 +1,8 @@
 //! Advice for messages whose headers Redrive doesn't know.
 
 use maud::{Markup, html};
-use redrive_replay::dead_letter::broker_rules::MissingTarget;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::broker_rules::MissingTarget;
+use redrive_dead_letter::words::BrokerWords;
 
 use super::parts::{command, counted};
 use crate::console::index::MessageIndex;

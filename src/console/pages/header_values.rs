@@ -1,9 +1,9 @@
 //! The values of each visible header among the shown messages, with their counts and earliest failures.
 
 use maud::{Markup, html};
-use redrive_replay::cause::header_spread::{HeaderSpread, HeaderStatistics};
-use redrive_replay::message::HeaderValue;
-use redrive_replay::words::capitalized;
+use redrive_dead_letter::cause::header_spread::{HeaderSpread, HeaderStatistics};
+use redrive_dead_letter::message::HeaderValue;
+use redrive_dead_letter::words::capitalized;
 
 use super::lists::cause_path;
 use super::parts::{counted, date, number};

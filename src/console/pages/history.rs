@@ -8,18 +8,18 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::IntoResponse;
 use kube::ResourceExt;
 use maud::html;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::replay_history::ReplayHistory;
+use redrive_resources::{DlqReplay, ReplayOperation, ReplayRecord, RetryPipeline, Time};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::layout::{PageLayout, PageRefresh, with_visible_controls};
 use super::parts::{ago, badge, number, operation_badge, phase_badge, seconds};
 use super::{ConsoleState, PageResult};
-use crate::actions::audit::RecordedReplay;
+use crate::actions::replay::audit::RecordedReplay;
 use crate::console::error::PageError;
 use crate::console::state::Console;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::replay_history::ReplayHistory;
-use crate::resources::{DlqReplay, ReplayOperation, ReplayRecord, RetryPipeline, Time};
 
 /// The maximum number of replays on the page. Downloads include all.
 const MAX_SHOWN: usize = 200;

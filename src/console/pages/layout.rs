@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
-use crate::actions::cluster::CONSOLE_USER;
+use crate::actions::access::cluster::CONSOLE_USER;
 use crate::actions::error::ActionError;
 use crate::console::error::PageError;
 use crate::console::identity::IDENTITY;

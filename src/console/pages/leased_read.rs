@@ -2,10 +2,10 @@
 
 use jiff::Timestamp;
 use maud::{Markup, html};
-use redrive_replay::words::capitalized;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::words::capitalized;
 
-use crate::actions::leased_read::describe_effects;
-use crate::brokers::interface::Capabilities;
+use crate::actions::access::leased_read::describe_effects;
 use crate::console::scans::ScanProgress;
 
 pub(super) fn notices(progress: &ScanProgress, now: Timestamp, capabilities: Capabilities) -> Markup {

@@ -1,10 +1,11 @@
 //! The tables of causes, variants and body traits.
 
 use maud::{Markup, html};
-use redrive_replay::cause::row::{describe_percent, percent};
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::message::truncate;
-use redrive_replay::words::capitalized;
+use redrive_dead_letter::cause::row::{describe_percent, percent};
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::truncate;
+use redrive_dead_letter::words::capitalized;
+use redrive_resources::CauseCount;
 
 use super::activity::{after_release, first_seen, last_seen, new_mark};
 use super::cause_groups::{CauseOrder, MessageGroup};
@@ -15,7 +16,6 @@ use super::search::QueueSearch;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
-use crate::resources::CauseCount;
 
 const PAGE_SIZE: usize = 20;
 /// The maximum number of variants and body traits in the row of a cause.

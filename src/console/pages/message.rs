@@ -3,10 +3,10 @@
 use axum::extract::{Path, Query, State};
 use base64::Engine as _;
 use maud::{Markup, html};
-use redrive_replay::dead_letter::secrets::mask_secrets;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::secrets::mask_secrets;
+use redrive_dead_letter::words::capitalized;
 use redrive_replay::inspection::export::{declared_header_type, shown_broker_fields};
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::words::capitalized;
 use serde_json::Value;
 
 use super::body::{FormattedBody, unformatted};
@@ -14,7 +14,7 @@ use super::layout::PageLayout;
 use super::parts::{counted, date, external_link, facts};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, stack_trace};
-use crate::actions::plan_listing::ListedMessage;
+use crate::actions::replay::plan_listing::ListedMessage;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageDetails, MessageIndex, MessageRow};

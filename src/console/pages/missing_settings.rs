@@ -1,11 +1,11 @@
 //! The jobs that a pipeline forbids, with one patch that allows them.
 
 use maud::{Markup, html};
+use redrive_resources::{MissingSettings, PolicyNeed, TargetKind};
 
 use super::parts::command;
 use crate::console::filter::MessageFilter;
 use crate::console::state::{Console, ShownQueue};
-use crate::resources::{MissingSettings, PolicyNeed, TargetKind};
 
 /// The notice that replaces the form of a replay. `None` if the pipeline allows the replay.
 pub(super) fn policy_refusal(

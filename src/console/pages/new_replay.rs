@@ -7,8 +7,13 @@ use axum::response::{IntoResponse, Redirect};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::{
+    DlqReplay, DlqReplaySpec, Duration, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
+    TargetKind, TargetQueue,
+};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -21,20 +26,16 @@ use super::replay_sections::selection;
 use super::search::from_flag;
 use super::suggested_pace::SuggestedPace;
 use super::{ConsoleState, PageResult, later_messages, replay, rest};
-use crate::actions::create::{self, generated_name};
-use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
+use crate::actions::access::rights::is_permitted;
 use crate::actions::error::ActionError;
-use crate::actions::rights::is_permitted;
-use crate::brokers::interface::Capabilities;
+use crate::actions::replay::create;
+use crate::actions::replay::create::generated_name;
+use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
-use crate::resources::{
-    DlqReplay, DlqReplaySpec, Duration, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
-    TargetKind, TargetQueue,
-};
 
 const UNAPPROVABLE: &str = "this request needs an approval, and requests from this console can't be approved: use redrive \
     replay, or ask an administrator to set the chart value console.approvals.names";

@@ -5,24 +5,24 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use jiff::Timestamp;
 use maud::html;
-use redrive_replay::cause::{cause_of_id, is_id};
-use redrive_replay::message::truncate;
+use redrive_dead_letter::cause::{cause_of_id, is_id};
+use redrive_dead_letter::message::truncate;
+use redrive_resources::Time;
+use redrive_resources::cause_notes::{CauseNote, CauseNoteSet, MAX_NOTE_SUMMARY, MAX_NOTE_TEXT};
+use redrive_resources::rules::NO_CAUSE_ID;
 use serde::Deserialize;
 
 use super::layout::PageLayout;
 use super::notes::{contents, subject};
 use super::parts::number;
 use super::{ConsoleState, PageResult};
+use crate::actions::access::rights::is_permitted_on;
 use crate::actions::error::ActionError;
-use crate::actions::notes;
-use crate::actions::rights::is_permitted_on;
+use crate::actions::read::notes;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
-use crate::resources::Time;
-use crate::resources::cause_notes::{CauseNote, CauseNoteSet, MAX_NOTE_SUMMARY, MAX_NOTE_TEXT};
-use crate::resources::rules::NO_CAUSE_ID;
 
 #[derive(Deserialize)]
 pub(in crate::console) struct NoteForm {

@@ -1,16 +1,16 @@
 //! Notes and owners of causes, as parts of the pages of a pipeline and of a cause.
 
 use maud::{Markup, html};
-use redrive_replay::cause::{cause_of_id, is_id};
-use redrive_replay::message::truncate;
+use redrive_dead_letter::cause::{cause_of_id, is_id};
+use redrive_dead_letter::message::truncate;
+use redrive_resources::cause_notes::{CauseNote, MAX_NOTES};
 
 use super::parts::{ago, badge, seconds};
 use super::search::QueueSearch;
 use crate::actions::error::ActionError;
-use crate::actions::notes;
+use crate::actions::read::notes;
 use crate::console::index::MessageIndex;
 use crate::console::scans::QueueSource;
-use crate::resources::cause_notes::{CauseNote, MAX_NOTES};
 
 /// The longest note in a table, in characters.
 const MAX_EXCERPT: usize = 140;

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use jiff::Timestamp;
+use redrive_resources::timestamp;
 
 use super::replay_causes::cause_rows;
 use crate::actions::overview::{CauseLine, CauseList, DataAge, DeadLetterOverview, MAX_CAUSES, urgency};
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
-use crate::resources::timestamp;
 
 /// By vhost and queue.
 pub(super) type OpenedCauses = BTreeMap<(String, String), CauseList>;

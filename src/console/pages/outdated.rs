@@ -3,15 +3,15 @@
 use axum::Form;
 use axum::extract::{Path, State};
 use kube::ResourceExt;
+use redrive_resources::{DlqReplay, DlqReplaySpec, ReplayOperation};
 use serde::Deserialize;
 
 use super::new_replay::{PLAN_LIFETIME, submit};
 use super::{ConsoleState, PageResult};
-use crate::actions::control::{ReplayAction, control};
+use crate::actions::replay::control::{ReplayAction, control};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::state::Console;
-use crate::resources::{DlqReplay, DlqReplaySpec, ReplayOperation};
 
 /// The longest name, without the room for a suffix and for a number.
 const MAX_NAME_START: usize = 50;

@@ -1,10 +1,10 @@
 //! The card of a plan with outdated records.
 
 use maud::{Markup, html};
+use redrive_resources::{DlqReplay, ReplayOperation};
 use redrive_topology::finding_code::FindingCode;
 
 use super::parts::{NO_REQUESTER, counted};
-use crate::resources::{DlqReplay, ReplayOperation};
 
 /// `parts` have the plans of the replay `reference`. A replay that has left outdated records out still offers their discard.
 pub(super) fn render(parts: &[DlqReplay], reference: &str, queue_path: &str, may_create: bool) -> Markup {

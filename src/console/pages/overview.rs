@@ -5,7 +5,8 @@ use std::sync::Arc;
 use axum::extract::State;
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::{DlqReplay, RetryPipeline};
 
 use super::layout::{PageLayout, PageRefresh};
 use super::overview_rows::{self, ShownDlq};
@@ -13,14 +14,13 @@ use super::parts::{badge, command, figure, number, operation_badge};
 use super::replay_result::replay_phase;
 use super::replay_sections::expected;
 use super::{BROKER_WAIT, ConsoleState, PageResult, collection, direct_replay, opened_queues, replay};
-use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
+use crate::actions::access::leased_read::{APPROXIMATE_COUNTS, mark_count};
 use crate::actions::overview::{
     ClusterQuery, DeadLetterOverview, LiveAccess, UserConnector, is_awaiting_approval,
 };
 use crate::console::error::PageError;
 use crate::console::state::{Console, ConsoleSource};
 use crate::console::team::TeamUser;
-use crate::resources::{DlqReplay, RetryPipeline};
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
     let words = console.capabilities().words;

@@ -5,11 +5,12 @@ use std::cmp::Reverse;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::cause::activity::{CauseActivity, describe_age};
-use redrive_replay::cause::row::{CauseRow, describe_percent};
+use redrive_dead_letter::cause::activity::{CauseActivity, describe_age};
+use redrive_dead_letter::cause::row::{CauseRow, describe_percent};
+use redrive_dead_letter::message::truncate;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_replay::inspection::depth_trend::DepthTrend;
-use redrive_replay::message::truncate;
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_resources::RetryPipeline;
 use redrive_topology::formatting::shell_word;
 use redrive_topology::routes::notes::list_names;
 
@@ -18,13 +19,12 @@ use super::charts::depth_trend;
 use super::opened_queues::OpenedCauses;
 use super::parts::{MAX_ERROR, badge, command, counted, number, pattern, readiness};
 use super::recovery;
-use crate::actions::leased_read::mark_count;
+use crate::actions::access::leased_read::mark_count;
 use crate::actions::overview::{
     CauseLine, CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow,
 };
-use crate::actions::retries::may_hide_failures;
+use crate::actions::read::retries::may_hide_failures;
 use crate::console::state::Console;
-use crate::resources::RetryPipeline;
 
 /// The number of causes in a row, unless more than these still fail.
 const SHOWN_CAUSES: usize = 3;

@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 use maud::{Markup, html};
 pub(super) use redrive_replay::count::with_separators as number;
+use redrive_resources::conditions::{PipelineCondition, ReplayReason};
+use redrive_resources::{Condition, ReplayOperation, RetryPipeline, Time};
 use redrive_topology::formatting;
 
-use crate::actions::plan_listing::ListedMessage;
-use crate::resources::conditions::{PipelineCondition, ReplayReason};
-use crate::resources::{Condition, ReplayOperation, RetryPipeline, Time};
+use crate::actions::replay::plan_listing::ListedMessage;
 
 /// The longest error in a table, in characters.
 pub(super) const MAX_ERROR: usize = 200;

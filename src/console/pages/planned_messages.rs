@@ -2,17 +2,17 @@
 
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::DlqReplay;
+use redrive_resources::conditions::ReplayReason;
 
 use super::parts::{ago, message_link};
-use crate::actions::plan_listing::PlanListing;
+use crate::actions::replay::plan_listing::PlanListing;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::{NextScan, QueueScan, QueueSource};
 use crate::console::state::Console;
 use crate::console::team::MessageData;
-use crate::resources::DlqReplay;
-use crate::resources::conditions::ReplayReason;
 
 /// What a page knows about the messages of its plan.
 pub(super) enum PlannedSection {

@@ -5,7 +5,9 @@ use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Redirect};
 use jiff::Timestamp;
 use maud::{Markup, html};
-use redrive_replay::words::capitalized;
+use redrive_brokers::interface::LedgerState;
+use redrive_dead_letter::words::capitalized;
+use redrive_resources::DlqReplay;
 use serde::Deserialize;
 
 use super::cause_groups::{CauseOrder, MessageGroup};
@@ -18,12 +20,10 @@ use super::{
     ConsoleState, PageResult, collection, diagram, header_hints, lists, message_list, overview, recovery,
     restore,
 };
-use crate::actions::list;
+use crate::actions::access::list;
 use crate::actions::overview::retain_open;
-use crate::brokers::interface::LedgerState;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::{QueueSource, ScanProgress};
-use crate::resources::DlqReplay;
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,

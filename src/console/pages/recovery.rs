@@ -2,10 +2,10 @@
 
 use jiff::Timestamp;
 use maud::{Markup, html};
+use redrive_resources::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
 use super::parts::{ago, badge, date, figure, number, seconds, split_words};
-use crate::actions::recovery_label::recovery_label;
-use crate::resources::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
+use crate::actions::overview::recovery_label::recovery_label;
 
 /// The recovery badges for the overview. Empty without a recovery rule.
 pub(super) fn badges(pipeline: &RetryPipeline) -> Markup {

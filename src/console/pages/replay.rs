@@ -5,7 +5,10 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
@@ -14,21 +17,18 @@ use super::planned_messages::{PlannedSection, permitted_queue};
 use super::replay_causes::{NewFailures, known_causes, planned_causes};
 use super::replay_result::replay_phase;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
-use crate::actions::approve::{Approver, approvable, approve, has_unmapped_requester, review};
-use crate::actions::cluster::Connected;
-use crate::actions::control::{ReplayAction, control};
-use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::rights::is_permitted;
 use crate::actions::error::ActionError;
-use crate::actions::rights::is_permitted;
-use crate::brokers::interface::Capabilities;
+use crate::actions::replay::approve::{Approver, approvable, approve, has_unmapped_requester, review};
+use crate::actions::replay::control::{ReplayAction, control};
+use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
 use crate::console::team::MessageData;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
 
 /// The maximum number of fingerprints in a link. More would make the URL too long.
 const MAX_LINKED_MESSAGES: usize = 200;

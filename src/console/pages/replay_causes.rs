@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use redrive_replay::cause::activity::CauseActivity;
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::message::truncate;
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_dead_letter::cause::activity::CauseActivity;
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::message::truncate;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::{DlqReplay, ReplayPlan};
 
 use super::activity::{first_seen, last_seen};
 use super::parts::{MAX_ERROR, number, pattern};
-use crate::actions::cause_rows::planned_rows;
-use crate::actions::direct_replay::request_name;
+use crate::actions::replay::cause_rows::planned_rows;
+use crate::actions::replay::direct_replay::request_name;
 use crate::console::index::{MessageIndex, MessageRow, seen_period};
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
-use crate::resources::{DlqReplay, ReplayPlan};
 
 /// The causes of these rows, the largest first.
 pub(super) fn cause_rows<'a>(

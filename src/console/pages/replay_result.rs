@@ -1,12 +1,12 @@
 //! The result of a replay by cause.
 
 use maud::{Markup, html};
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::DlqReplay;
+use redrive_resources::conditions::ReplayReason;
 
 use super::parts::{badge, number, phase_badge, split_words};
-use crate::actions::result_view::ResultView;
-use crate::resources::DlqReplay;
-use crate::resources::conditions::ReplayReason;
+use crate::actions::replay::result_view::ResultView;
 
 pub(super) fn to_view(replay: &DlqReplay, words: BrokerWords) -> Option<ResultView> {
     ResultView::of(replay, replay.summary()?, words)

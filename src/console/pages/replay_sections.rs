@@ -2,9 +2,15 @@
 
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::edit::EditRecord;
-use redrive_replay::message::truncate;
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::edit::EditRecord;
+use redrive_dead_letter::message::truncate;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{
+    AdmittedBy, DEFAULT_DEADLINE, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary,
+    Selection, StoredCode, Time,
+};
 use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::span;
@@ -12,16 +18,10 @@ use serde_json::{Value, json};
 
 use super::parts::{ago, command, counted, date, facts, figure, number, seconds, split_words};
 use super::replay_result;
-use crate::actions::approve::has_unmapped_requester;
-use crate::actions::audit::{needs_stream, read_records};
-use crate::actions::replay_result::result_figures;
-use crate::brokers::interface::Capabilities;
+use crate::actions::replay::approve::has_unmapped_requester;
+use crate::actions::replay::audit::{needs_stream, read_records};
+use crate::actions::replay::replay_result::result_figures;
 use crate::console::error::PageError;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{
-    AdmittedBy, DEFAULT_DEADLINE, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary,
-    Selection, StoredCode, Time,
-};
 
 /// The maximum number of audit records on the page.
 const MAX_RECORDS: usize = 20;

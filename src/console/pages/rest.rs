@@ -1,13 +1,13 @@
 //! The messages that a test replay has planned and left in the queue.
 
 use jiff::SignedDuration;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, Duration, ReplayPlan, Selection, Time};
 use serde_json::json;
 
-use crate::brokers::interface::Capabilities;
 use crate::console::filter::ShownSelection;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, Duration, ReplayPlan, Selection, Time};
 
 /// `None` unless the replay has completed at its limit, and the form for a new replay can express its settings.
 pub(super) fn after_test(test: &DlqReplay, capabilities: Capabilities) -> Option<ShownSelection> {

@@ -12,7 +12,7 @@ use axum::http::header::CONTENT_LENGTH;
 use axum::response::{IntoResponse, Redirect, Response};
 use futures::StreamExt;
 use maud::{Markup, html};
-use redrive_replay::words::capitalized;
+use redrive_dead_letter::words::capitalized;
 use tokio::time::timeout;
 
 use super::layout::PageLayout;

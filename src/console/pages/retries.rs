@@ -2,12 +2,12 @@
 
 use jiff::Timestamp;
 use maud::{Markup, html};
-use redrive_replay::message::truncate;
-use redrive_replay::words::capitalized;
+use redrive_dead_letter::message::truncate;
+use redrive_dead_letter::words::capitalized;
 
 use super::activity::{RETRYING, first_seen};
 use super::parts::{MAX_ERROR, ago, command, facts, number, pattern};
-use crate::actions::retry_report::RetryReport;
+use crate::actions::read::retry_report::RetryReport;
 
 /// `report` is missing until the retry queues have been read.
 pub(super) fn notice(count: u64, report: Option<&RetryReport>, now: Timestamp) -> Markup {

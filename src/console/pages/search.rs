@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use maud::{Markup, html};
+use redrive_brokers::interface::{Capabilities, LedgerState};
+use redrive_dead_letter::words::capitalized;
 use redrive_replay::inspection::body_traits::TraitCount;
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::inspection::search::SearchGaps;
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_replay::words::capitalized;
+use redrive_resources::{MessageKey, TargetKind};
 use redrive_topology::formatting::shell_word;
 use redrive_topology::routes::roles::RouteRole;
 
@@ -19,17 +21,15 @@ use super::leased_read;
 use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number};
 use super::replay::path_of;
 use super::suggested_pace::SuggestedPace;
-use crate::actions::leased_read::mark_count;
-use crate::actions::readable_queue::ASK_FOR_BODIES;
-use crate::actions::retries::unsearched_retries;
-use crate::actions::rights::is_permitted;
-use crate::brokers::interface::{Capabilities, LedgerState};
+use crate::actions::access::leased_read::mark_count;
+use crate::actions::access::readable_queue::ASK_FOR_BODIES;
+use crate::actions::access::rights::is_permitted;
+use crate::actions::read::retries::unsearched_retries;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
-use crate::resources::{MessageKey, TargetKind};
 
 const STILL_READING: &str = "Wait until the read has ended.";
 const AGES: [&str; 5] = ["15m", "1h", "6h", "1d", "7d"];

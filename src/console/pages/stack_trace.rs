@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use maud::{Markup, html};
-use redrive_replay::cause::root_cause_offset;
-use redrive_replay::dead_letter::secrets::mask_secrets;
+use redrive_dead_letter::cause::root_cause_offset;
+use redrive_dead_letter::secrets::mask_secrets;
 
 use super::parts::counted;
 use crate::console::index::{MessageDetails, MessageIndex};

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
 
 use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
@@ -50,12 +50,12 @@ impl SuggestedPace {
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;
-    use redrive_replay::message::{HeaderValue, Message};
+    use redrive_dead_letter::message::{HeaderValue, Message};
     use rstest::rstest;
 
     use super::SuggestedPace::{Adaptive, Ordered, Steady};
     use super::*;
-    use crate::actions::readable_queue::ReadableQueue;
+    use crate::actions::access::readable_queue::ReadableQueue;
     use crate::console::index::MessageIndex;
 
     #[rstest]

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::dead_letter::failure::Failure;
-use redrive_replay::message::{Message, truncate};
+use redrive_dead_letter::failure::Failure;
+use redrive_dead_letter::message::{Message, truncate};
 
-use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::access::readable_queue::ReadableQueue;
 
 const MAX_QUEUES: usize = 5;
 const MAX_NAME_BYTES: usize = 255;
@@ -49,7 +49,7 @@ impl ExportOrigins {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::message::{HeaderTable, HeaderValue};
+    use redrive_dead_letter::message::{HeaderTable, HeaderValue};
 
     use super::*;
 

@@ -5,14 +5,14 @@
 //! approved by a second user.
 
 use kube::ResourceExt;
+use redrive_resources::{AuditLevel, PolicyNeed, RetryPipeline};
 
 use super::ConsoleRestore;
+use crate::actions::access::readable_queue::ASK_FOR_BODIES;
+use crate::actions::access::rights::{is_permitted, is_permitted_on};
 use crate::actions::error::ActionError;
-use crate::actions::readable_queue::ASK_FOR_BODIES;
-use crate::actions::rights::{is_permitted, is_permitted_on};
 use crate::console::scans::QueueSource;
 use crate::console::team::{MessageData, QueueAccess, TeamUser};
-use crate::resources::{AuditLevel, PolicyNeed, RetryPipeline};
 
 fn require(is_met: bool, why: &str) -> Result<(), ActionError> {
     if is_met { Ok(()) } else { Err(ActionError::Forbidden(why.to_owned())) }

@@ -1,11 +1,11 @@
 use http::{Request, Response};
 use kube::client::Body;
+use redrive_resources::{OidcAccount, ReplayFrom, RetryPipeline};
 use serde_json::json;
 
 use super::*;
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
 use crate::console::team::QueueAccess;
-use crate::resources::{OidcAccount, ReplayFrom, RetryPipeline};
 
 fn upload(user: &str) -> Arc<ConsoleRestore> {
     upload_to("shop", user)

@@ -1,8 +1,8 @@
 //! Why the console can't show the messages of a queue.
 
+use crate::actions::access::leased_read::UnrequestedRead;
+use crate::actions::access::readable_queue::ReadableQueueError;
 use crate::actions::error::ActionError;
-use crate::actions::leased_read::UnrequestedRead;
-use crate::actions::readable_queue::ReadableQueueError;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(in crate::console) enum QueueScanError {

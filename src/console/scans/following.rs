@@ -1,12 +1,12 @@
 //! Decides whether the console reads a changing queue again by itself, and what is known between two reads. Pure.
 
 use jiff::{SignedDuration, Timestamp};
-use redrive_replay::cause::activity::CauseActivity;
+use redrive_brokers::interface::{CoveredScan, QueueState};
+use redrive_dead_letter::cause::activity::CauseActivity;
 use redrive_replay::inspection::fill_level::FillLevel;
 
 use super::{MAX_KEPT_BYTES, QueueChange, SCAN_LIMIT, ScanProgress};
-use crate::actions::retries::{RetryCount, count_retries};
-use crate::brokers::interface::{CoveredScan, QueueState};
+use crate::actions::read::retries::{RetryCount, count_retries};
 
 /// The pause after a scan that does not fit into memory twice. Its pages have no buttons while it is repeated.
 const LARGE_SCAN_PAUSE: SignedDuration = SignedDuration::from_mins(5);
@@ -126,11 +126,11 @@ impl ScanProgress {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::message::{HeaderValue, Message};
+    use redrive_dead_letter::message::{HeaderValue, Message};
     use rstest::rstest;
 
     use super::*;
-    use crate::actions::readable_queue::ReadableQueue;
+    use crate::actions::access::readable_queue::ReadableQueue;
     use crate::console::index::MessageIndex;
 
     const READ: Timestamp = Timestamp::constant(1_800_000_000, 0);

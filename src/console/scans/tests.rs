@@ -1,12 +1,12 @@
 //! The memory of scans, and when they are repeated.
 
+use redrive_brokers::rabbitmq::connection::{Endpoint, EndpointParts};
 use redrive_replay::run::ReplayStage;
+use redrive_resources::{ReplayProgress, Time};
 use rstest::rstest;
 use serde_json::json;
 
 use super::*;
-use crate::brokers::rabbitmq::connection::{Endpoint, EndpointParts};
-use crate::resources::{ReplayProgress, Time};
 
 fn source(queue: &str) -> QueueSource {
     let parts = EndpointParts {
@@ -34,10 +34,10 @@ fn team_scans(bytes: usize) -> Scans {
 }
 
 fn finished_scan(scans: &Scans, queue: &str, messages: usize) -> Arc<QueueScan> {
-    let mut scan = QueueScan::new(source(queue), Timestamp::now(), None, ScanTrigger::Page);
+    let scan = QueueScan::new(source(queue), Timestamp::now(), None, ScanTrigger::Page);
     scans.lock().insert(0, scan.clone());
     scans.admit(&scan, empty_index());
-    (0..messages).for_each(|_| scan.visit(Message::default()));
+    (0..messages).for_each(|_| IndexWriter(scan.clone()).visit(Message::default()));
     scan.end(Ok(()), scans.limits);
     scan
 }
@@ -54,13 +54,13 @@ fn team_scans_stay_within_their_total_memory_even_while_one_keeps_its_previous_r
     for number in 0..8 {
         let last = finished_scan(&scans, &number.to_string(), 200);
         assert!(used_bytes(&scans) <= total);
-        let mut next =
+        let next =
             QueueScan::new(last.source.clone(), Timestamp::now(), Some(&last), ScanTrigger::DepthChange);
         scans.lock()[0] = next.clone();
         scans.admit(&next, empty_index());
         assert!(next.progress().previous_bytes() > 0);
         assert!(used_bytes(&scans) <= total);
-        (0..200).for_each(|_| next.visit(Message::default()));
+        (0..200).for_each(|_| IndexWriter(next.clone()).visit(Message::default()));
         next.end(Ok(()), scans.limits);
     }
     assert_eq!(first.progress().result, Some(Err(QueueScanError::EvictedUntilNextRead)));
@@ -102,9 +102,9 @@ fn growing_queue_is_not_followed_if_its_messages_forbid_it(
 #[test]
 fn last_rows_are_shown_and_marked_while_later_scans_wait_or_fail() {
     let source = source("q");
-    let mut first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None, ScanTrigger::Page);
+    let first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None, ScanTrigger::Page);
     first.progress().index = Some(empty_index());
-    first.visit(Message::default());
+    IndexWriter(first.clone()).visit(Message::default());
     first.end(Ok(()), None);
     let mut last = first.clone();
     for why in ["a replay is reading", "the broker is down"] {

@@ -6,18 +6,19 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use parking_lot::Mutex;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::LockPolicy;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_resources::{Broker, ReplayFrom, RetryPipeline};
 
 use super::visibility::{BodyVisibility, MessageData, Visibility};
 use super::{TeamCluster, TeamUser};
-use crate::actions::cluster::Connected;
-use crate::actions::credentials::{self, BrokerEndpoint};
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials;
+use crate::actions::access::credentials::BrokerEndpoint;
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::access::rights::{is_permitted, is_permitted_on};
 use crate::actions::error::ActionError;
-use crate::actions::port_forward::ReachedBroker;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::brokers::interface::LockPolicy;
-use crate::resources::{Broker, ReplayFrom, RetryPipeline};
 
 const MAX_RECENT_READS: usize = 4_096;
 

@@ -9,18 +9,18 @@ use futures::future::{BoxFuture, ready, try_join_all};
 use futures::{StreamExt, TryStreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
+use redrive_resources::{DlqReplay, QueueDepth, RetryPipeline};
 
 use super::grant::{resolve_endpoint, usable_connection};
 use super::{TeamCluster, TeamUser};
-use crate::actions::cluster::Connected;
-use crate::actions::credentials::BrokerEndpoint;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::credentials::BrokerEndpoint;
+use crate::actions::access::port_forward::ReachedBroker;
+use crate::actions::access::rights::{is_permitted, is_permitted_on};
 use crate::actions::error::ActionError;
 use crate::actions::overview::{
     BrokerConnector, ClusterQuery, DeadLetterOverview, LiveAccess, OverviewMonitor, dead_letter_queue,
 };
-use crate::actions::port_forward::ReachedBroker;
-use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::resources::{DlqReplay, QueueDepth, RetryPipeline};
 
 const PARALLEL_NAMESPACES: usize = 8;
 /// The maximum number of a namespace's pipelines that are checked for a role with `resourceNames`.

@@ -3,13 +3,13 @@
 use http::{HeaderMap, HeaderValue, Request};
 use kube::Client;
 use kube::client::Body;
+use redrive_resources::OidcAccount;
 
 use super::TeamCluster;
-use crate::actions::cluster::CONSOLE_USER;
+use crate::actions::access::cluster::CONSOLE_USER;
 use crate::actions::error::ActionError;
 use crate::console::login::Person;
 use crate::console::settings::ApprovalNames;
-use crate::resources::OidcAccount;
 
 /// Keeps the provider's groups from matching the groups in existing role bindings.
 const GROUP_PREFIX: &str = "redrive:";

@@ -8,10 +8,10 @@ mod tests;
 
 use redrive_replay::selection::Expression;
 use redrive_replay::selection::expression::ExpressionVariables;
+use redrive_resources::{DlqReplaySpec, ReplayEdit, Selection};
 
-use crate::actions::readable_queue::ASK_FOR_BODIES;
+use crate::actions::access::readable_queue::ASK_FOR_BODIES;
 use crate::console::filter::MessageFilter;
-use crate::resources::{DlqReplaySpec, ReplayEdit, Selection};
 
 /// A part of a queue's content that the team console can hide.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use redrive_topology::change_list::Step;
 use redrive_topology::changes::{
     AffectedPipelines, BrokerChange, BrokerEvent, ChangeAuthors, OwnWrites, PipelineObjects,
 };
-use redrive_topology::plan::Step;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 

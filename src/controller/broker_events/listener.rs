@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use backon::BackoffBuilder as _;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::events::{EventConsumer, EventsError};
 use tokio::time::MissedTickBehavior;
 
 use super::EventSource;
 use super::registry::ListenedBroker;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::rabbitmq::events::{EventConsumer, EventsError};
 use crate::controller::backoff::{doubling_up_to, jittered};
 
 /// The longest delay before a reconnect.

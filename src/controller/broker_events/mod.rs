@@ -25,6 +25,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use change_feed::{ChangeFeed, ChangedPipelines};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::Endpoint;
 pub(crate) use registry::{BrokerEvents, Detection};
 pub(crate) use sources::EventSources;
 use tokio::task::{AbortHandle, JoinSet};
@@ -32,8 +34,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::backoff::jittered;
 use super::secrets::{self, SecretKey, Secrets};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::rabbitmq::Endpoint;
 
 /// How broker events are read.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -217,9 +217,9 @@ impl ListenedBroker {
 
 #[cfg(test)]
 mod tests {
+    use redrive_topology::change_list::Step;
     use redrive_topology::changes::{BrokerChange, PipelineObjects};
     use redrive_topology::model::Destination;
-    use redrive_topology::plan::Step;
 
     use super::*;
 

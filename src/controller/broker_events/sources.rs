@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
+use redrive_brokers::rabbitmq::Endpoint;
 use tokio::sync::Notify;
 
 use super::{DEFAULT_VHOST, EventSource};
-use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::rabbitmq_cluster::ClusterName;
 
 /// The clusters whose events are read.

@@ -13,6 +13,8 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use kube::ResourceExt;
+use redrive_resources::conditions::{now, shortened};
+use redrive_resources::{ConsumerSelector, ConsumerStatus, RetryPipeline};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -23,8 +25,6 @@ use self::watch::{PodEvent, WatchScope, list_pods, watch_pods};
 use super::Context;
 use super::patch_status::write_part;
 use super::retry_pipeline::uid;
-use crate::resources::conditions::{now, shortened};
-use crate::resources::{ConsumerSelector, ConsumerStatus, RetryPipeline};
 
 /// The changes of this time share one list.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

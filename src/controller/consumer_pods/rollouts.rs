@@ -10,9 +10,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
 use kube::ResourceExt;
-
-use crate::resources::conditions::cut;
-use crate::resources::{
+use redrive_resources::conditions::cut;
+use redrive_resources::{
     ConsumerRelease, ConsumerRollout, ConsumerStatus, MAX_IMAGE_LENGTH, MAX_IMAGES, MAX_ROLLOUTS, Time,
 };
 

@@ -2,16 +2,16 @@
 //! messages that may move without approval in 24 hours.
 
 use kube::ResourceExt;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::counted;
 use serde_json::json;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
-use super::history;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline};
+use super::status_records;
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,8 +127,10 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     let Some(budget) = budget(pipeline) else {
         return unless_announced(AdmittedBy::NotRequired, None);
     };
-    let moved =
-        pipeline.status.as_ref().map_or(0, |status| history::moved_without_approval(status, facts.now));
+    let moved = pipeline
+        .status
+        .as_ref()
+        .map_or(0, |status| status_records::moved_without_approval(status, facts.now));
     let left = budget.saturating_sub(moved).saturating_sub(facts.reserved_budget).max(0);
     match left > 0 && needed <= left {
         true => unless_announced(AdmittedBy::Budget, Some(needed)),

@@ -2,11 +2,10 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
+use redrive_resources::annotations::CHANGED_BY;
+use redrive_resources::conditions::shortened;
+use redrive_resources::{DlqReplay, DlqReplaySpec, DlqReplayStatus, ReplayChange};
 use serde_json::{Map, Value};
-
-use crate::resources::annotations::CHANGED_BY;
-use crate::resources::conditions::shortened;
-use crate::resources::{DlqReplay, DlqReplaySpec, DlqReplayStatus, ReplayChange};
 
 /// Changes that the status keeps. The first entry, the creation, is always kept.
 const MAX_CHANGES: usize = 20;
@@ -51,10 +50,10 @@ fn settings(spec: &DlqReplaySpec) -> String {
 
 #[cfg(test)]
 mod tests {
+    use redrive_resources::conditions::now;
     use serde_json::json;
 
     use super::*;
-    use crate::resources::conditions::now;
 
     fn replay(generation: i64, more: Value) -> DlqReplay {
         let mut spec = json!({

@@ -1,8 +1,8 @@
 //! The conditions of a replay, computed from its phase.
 
-use crate::resources::conditions::{MAX_MESSAGE, ReplayCondition, ReplayReason, put, shortened};
-use crate::resources::field_phrase::FieldPhrase;
-use crate::resources::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
+use redrive_resources::conditions::{MAX_MESSAGE, ReplayCondition, ReplayReason, put, shortened};
+use redrive_resources::field_phrase::FieldPhrase;
+use redrive_resources::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
 
 /// The phase of a replay, from which its conditions follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -166,7 +166,8 @@ mod tests {
     fn texts(object: &DlqReplay, update: &ReplayConditionUpdate) -> Vec<String> {
         let mut status = DlqReplayStatus::default();
         set_conditions(&mut status, object, update);
-        let text = |one: &crate::resources::Condition| format!("{} {} {}", one.type_, one.status, one.reason);
+        let text =
+            |one: &redrive_resources::Condition| format!("{} {} {}", one.type_, one.status, one.reason);
         status.conditions.iter().map(text).collect()
     }
 

@@ -4,9 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::conditions::{ReplayReason, now};
+use redrive_resources::{Admission, DlqReplay, OutdatedRecords, ReplayRecord};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::counted;
+use redrive_worker::plan::NewPlan;
 
 use super::approval::Allowance;
 use super::conditions::ReplayConditionUpdate;
@@ -14,15 +17,14 @@ use super::facts::ReplayFacts;
 use super::make_plan::{lock_between_rounds, make_plan};
 use super::step::ReplayStep;
 use super::update_status::{conclude, save};
-use super::{ReplayError, audit_history, decoded, finalizer, finished_replays, history, resolve, uid};
+use super::{
+    ReplayError, decoded, finalizer, finished_replays, replay_history, resolve, status_records, uid,
+};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::events::EventKind;
 use crate::controller::retry_pipeline::replay_endpoint;
 use crate::kubernetes::replay::WorkerInput;
-use crate::replay_worker::plan::NewPlan;
-use crate::resources::conditions::{ReplayReason, now};
-use crate::resources::{Admission, DlqReplay, OutdatedRecords, ReplayRecord};
 
 /// The delay before the next decision; `None` waits for a change.
 pub(super) type Recheck = Option<Duration>;
@@ -88,7 +90,7 @@ pub(super) async fn execute(
         ReplayStep::CleanUp { record, has_run } => return clean_up(record, has_run, facts, context).await,
         ReplayStep::KeepPlan(record, recheck) => {
             write_records(record, true, facts, context).await?;
-            audit_history::remember_end(client, replay, facts.pipeline.as_ref()).await?;
+            replay_history::remember_end(client, replay, facts.pipeline.as_ref()).await?;
             replays.claims.release(replay);
             return Ok(recheck);
         }
@@ -166,7 +168,7 @@ async fn admit(allowance: Allowance, facts: &ReplayFacts<'_>, context: &Context)
     let admission = Admission { by: allowance.by, max_messages: allowance.max_messages, time: now() };
     let mut admitted = marked.clone();
     admitted.status.get_or_insert_default().admission = Some(admission.clone());
-    audit_history::remember_start(&context.client, &admitted, facts.pipeline.as_ref()).await?;
+    replay_history::remember_start(&context.client, &admitted, facts.pipeline.as_ref()).await?;
     let update = allowance.shown_in(ReplayConditionUpdate::starting(), facts.capabilities().words);
     save(&marked, &update, context, |status| status.admission = Some(admission)).await
 }
@@ -229,7 +231,7 @@ async fn write_records(
     let replay = &facts.replay;
     context.replays.plans.forget(&uid(replay));
     if let Some(record) = record {
-        history::remember(&context.client, replay, &record).await?;
+        status_records::remember(&context.client, replay, &record).await?;
     }
     if has_run {
         finished_replays::remember(replay, facts.pipeline.as_ref(), context).await?;
@@ -249,7 +251,7 @@ async fn clean_up(
     if replay.admission().is_some() && !replays.workers.stop(replay).await? {
         return Ok(WHILE_STOPPING);
     }
-    audit_history::remember_end(&context.client, replay, facts.pipeline.as_ref()).await?;
+    replay_history::remember_end(&context.client, replay, facts.pipeline.as_ref()).await?;
     if !replay.spec.dry_run && replay.status.as_ref().is_some_and(|status| status.accepted.is_some()) {
         replays.stored_plans.delete(replay).await?;
     }

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_brokers::interface::Capabilities;
+use redrive_resources::{DlqReplay, RetryPipeline, Time};
 
 use super::finished_replays::FinishedReplays;
 use super::line::Turn;
 use super::planning::Planning;
 use super::resolve::Unverifiable;
-use crate::brokers::interface::Capabilities;
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState;
-use crate::resources::{DlqReplay, RetryPipeline, Time};
 
 /// The facts of one reconciliation. Facts that cost a request are read only in the stage that uses them.
 #[derive(Clone, Debug)]

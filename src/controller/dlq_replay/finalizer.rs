@@ -3,11 +3,11 @@
 
 use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use kube::{Api, Client, ResourceExt};
+use redrive_resources::DlqReplay;
+use redrive_resources::annotations::{HAS_RUN, REPLAY_FINALIZER};
 use serde_json::json;
 
 use crate::controller::api_server::{WriteError, set_finalizers, written};
-use crate::resources::DlqReplay;
-use crate::resources::annotations::{HAS_RUN, REPLAY_FINALIZER};
 
 pub(super) fn has(object: &DlqReplay) -> bool {
     object.finalizers().iter().any(|finalizer| finalizer == REPLAY_FINALIZER)
@@ -22,7 +22,7 @@ pub(super) async fn add(client: &Client, object: &DlqReplay) -> Result<DlqReplay
 /// Marks a replay that may move messages from now on.
 pub(super) async fn mark_as_run(client: &Client, object: &DlqReplay) -> Result<DlqReplay, WriteError> {
     let patch = json!({"metadata": {
-        "uid": object.metadata.uid, "annotations": {HAS_RUN: super::history::run_mark(object)},
+        "uid": object.metadata.uid, "annotations": {HAS_RUN: super::status_records::run_mark(object)},
     }});
     written(api(client, object).patch(&object.name_any(), &PatchParams::default(), &Patch::Merge(&patch)))
         .await

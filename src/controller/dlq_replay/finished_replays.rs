@@ -6,15 +6,15 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::PostParams;
 use kube::{Api, ResourceExt};
+use redrive_resources::{DlqReplay, RetryPipeline};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::history::spec_hash;
+use super::status_records::spec_hash;
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
-use crate::resources::{DlqReplay, RetryPipeline};
 
 /// The ConfigMap, and its key for the concatenated hashes, oldest first.
 const NAME: &str = "redrive-finished-replays";

@@ -2,6 +2,7 @@
 
 use k8s_openapi::jiff::Timestamp;
 use kube::{Api, ResourceExt};
+use redrive_resources::{DlqReplay, Time};
 
 use super::decision::current_plan;
 use super::facts::ReplayFacts;
@@ -9,7 +10,6 @@ use super::finished_replays::FinishedReplays;
 use super::{ReplayError, approval, decoded, finalizer, line, refusal, resolve, uid};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
-use crate::resources::{DlqReplay, Time};
 
 /// Reads the replay again, and the facts that its stage depends on.
 pub(super) async fn gather<'a>(

@@ -10,10 +10,10 @@ use std::collections::HashMap;
 use kube::ResourceExt;
 use parking_lot::Mutex;
 use redrive_replay::run::ReplayStage;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
 
-use super::{finalizer, history};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
+use super::{finalizer, status_records};
 
 /// Namespace and name of a pipeline.
 type ReplayedPipeline = (String, String);
@@ -118,7 +118,7 @@ pub(super) fn next<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> Option<&
 /// Messages that the pipeline's other replays may move without approval, and that its status doesn't record yet.
 pub(super) fn reserved_budget(replay: &DlqReplay, all: &[&DlqReplay], status: &RetryPipelineStatus) -> i64 {
     let has_record = |other: &DlqReplay| {
-        history::has_run(status, &other.name_any(), &history::spec_hash(&other.spec)).is_some()
+        status_records::has_run(status, &other.name_any(), &status_records::spec_hash(&other.spec)).is_some()
     };
     let unrecorded = others(replay, all).filter(|other| is_unrecorded(other) && !has_record(other));
     let unapproved = unrecorded.filter_map(DlqReplay::admission).filter(|one| one.uses_budget());
@@ -165,12 +165,12 @@ fn has_released_queue(replay: &DlqReplay) -> bool {
 #[cfg(test)]
 mod tests {
     use k8s_openapi::jiff::Timestamp;
+    use redrive_resources::ReplayProgress;
+    use redrive_resources::annotations::REPLAY_FINALIZER;
+    use redrive_resources::conditions::Time;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::resources::ReplayProgress;
-    use crate::resources::annotations::REPLAY_FINALIZER;
-    use crate::resources::conditions::Time;
 
     fn replay(name: &str, pipeline: &str, status: Value) -> DlqReplay {
         serde_json::from_value(json!({

@@ -3,21 +3,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::settings::ReplayTarget;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, MessageKey, ReplayPlan, RetryPipeline};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
+use redrive_worker::plan;
+use redrive_worker::plan::NewPlan;
 use tokio_util::sync::CancellationToken;
 
 use super::planning::PlanFailure;
 use super::{decoded, line, originals, recovery_inputs, resolve};
-use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
-use crate::replay_worker::plan;
-use crate::replay_worker::plan::NewPlan;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, MessageKey, ReplayPlan, RetryPipeline};
 
 /// How long one attempt waits for the end of a round.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(60);

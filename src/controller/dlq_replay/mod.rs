@@ -6,7 +6,6 @@
 //! deleted. So an operator that was killed continues where it stopped, and a run that has ended never starts again.
 
 mod approval;
-mod audit_history;
 mod changes;
 mod conditions;
 mod decision;
@@ -15,14 +14,15 @@ mod facts;
 mod finalizer;
 pub(super) mod finished_replays;
 mod gather;
-mod history;
 mod line;
 mod make_plan;
 mod originals;
 mod planning;
 pub(super) mod recovery_inputs;
 pub(super) mod refusal;
+mod replay_history;
 pub(super) mod resolve;
+mod status_records;
 mod step;
 mod stored_plans;
 mod update_status;
@@ -39,16 +39,16 @@ use futures::FutureExt;
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
 use kube::runtime::reflector::{ObjectRef, Store};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_resources::DlqReplay;
 use tokio::sync::mpsc;
 pub(crate) use wiring::{parts, work};
 
 use super::Context;
 use super::api_server::WriteError;
 use super::retry_pipeline::ResolveError;
-use crate::brokers::address_guard::AddressGuard;
 use crate::kubernetes::replay::job;
 use crate::ops::metrics::ReconcileResult;
-use crate::resources::DlqReplay;
 
 /// The time after its end in which a replay triggers the next one. After that, a periodic check has started the next
 /// one.

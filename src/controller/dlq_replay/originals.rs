@@ -1,12 +1,12 @@
 //! Requests the queue for a pipeline's originals before a plan needs it. A pipeline that never replays costs no queue.
 
+use redrive_brokers::interface::Broker;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_resources::RetryPipeline;
+use redrive_resources::conditions::ReplayReason;
 
 use super::planning::PlanFailure;
-use crate::brokers::interface::Broker;
 use crate::controller::Context;
-use crate::resources::RetryPipeline;
-use crate::resources::conditions::ReplayReason;
 
 /// Returns when the queue exists, or if the run does not use the pipeline's own queue of originals.
 pub(super) async fn require_queue(

@@ -7,12 +7,11 @@ use std::sync::Arc;
 use futures::FutureExt;
 use k8s_openapi::jiff::SignedDuration;
 use parking_lot::{Mutex, MutexGuard};
+use redrive_resources::Time;
+use redrive_resources::conditions::{ReplayReason, now};
+use redrive_worker::plan::NewPlan;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-
-use crate::replay_worker::plan::NewPlan;
-use crate::resources::Time;
-use crate::resources::conditions::{ReplayReason, now};
 
 /// The maximum number of concurrent plans.
 const CONCURRENCY: u32 = 2;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use parking_lot::Mutex;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_resources::{DlqReplay, RetryPipeline};
 
 use super::decoded;
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
-use crate::resources::{DlqReplay, RetryPipeline};
 
 type MessageSet = Arc<HashSet<Fingerprint>>;
 

@@ -1,10 +1,9 @@
 //! The reasons why a replay can't start, each with a message that names the fix. Pure.
 
 use kube::ResourceExt;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason, ReplayReason};
+use redrive_resources::{AuditLevel, DlqReplay, RecoveryState, ReplayPlan, RetryPipeline};
 use redrive_topology::finding::Severity;
-
-use crate::resources::conditions::{PipelineCondition, PipelineReason, ReplayReason};
-use crate::resources::{AuditLevel, DlqReplay, RecoveryState, ReplayPlan, RetryPipeline};
 
 /// The maximum number of findings that one message names.
 const MAX_NAMED_FINDINGS: usize = 4;

@@ -4,11 +4,11 @@
 
 use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt};
+use redrive_resources::replay_history::{FinishedReplay, ReplayHistory};
+use redrive_resources::{DlqReplay, RetryPipeline};
 use serde_json::json;
 
 use crate::controller::api_server::{WriteError, written};
-use crate::resources::replay_history::{FinishedReplay, ReplayHistory};
-use crate::resources::{DlqReplay, RetryPipeline};
 
 /// Records the request of a user before it moves anything. Idempotent.
 pub(super) async fn remember_start(

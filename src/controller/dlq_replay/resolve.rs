@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Api, ResourceExt};
+use redrive_brokers::audit_address::AuditAddress;
+use redrive_brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
+use redrive_resources::conditions::PipelineReason;
+use redrive_resources::{DlqReplay, ReplayTo, RetryPipeline};
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::rights::UsedName;
 
 use super::ReplayError;
 use super::verifiability::{self, Verifiability};
-use crate::brokers::audit_address::AuditAddress;
-use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::retry_pipeline::{ResolveError, check_also, replay_endpoint};
-use crate::resources::conditions::PipelineReason;
-use crate::resources::{DlqReplay, ReplayTo, RetryPipeline};
 
 /// The pipeline of a replay as the API server has it now, or `None` if it does not exist.
 pub(super) async fn pipeline(

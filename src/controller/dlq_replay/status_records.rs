@@ -6,16 +6,16 @@
 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Api, Client, ResourceExt};
-use redrive_replay::capabilities::Capabilities;
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_resources::annotations::HAS_RUN;
+use redrive_resources::{
+    AdmittedBy, DlqReplay, DlqReplaySpec, HourlyMoves, ReplayRecord, RetryPipeline, RetryPipelineStatus, Time,
+};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::patch_status::{patch_status, set};
-use crate::resources::annotations::HAS_RUN;
-use crate::resources::{
-    AdmittedBy, DlqReplay, DlqReplaySpec, HourlyMoves, ReplayRecord, RetryPipeline, RetryPipelineStatus, Time,
-};
 
 /// Replays with a full record.
 const MAX_RECORDS: usize = 50;
@@ -197,8 +197,9 @@ pub(super) async fn remember(
 
 #[cfg(test)]
 mod tests {
+    use redrive_resources::conditions::{ReplayReason, now};
+
     use super::*;
-    use crate::resources::conditions::{ReplayReason, now};
 
     fn record(number: usize) -> ReplayRecord {
         ReplayRecord {
@@ -222,7 +223,7 @@ mod tests {
     #[test]
     fn earlier_discard_with_a_ledger_claims_no_deletion() {
         let discard =
-            ReplayRecord { operation: Some(crate::resources::ReplayOperation::Discard), ..record(0) };
+            ReplayRecord { operation: Some(redrive_resources::ReplayOperation::Discard), ..record(0) };
         let status = RetryPipelineStatus {
             replays: vec![discard.clone()],
             ledger: Some(Default::default()),

@@ -3,11 +3,12 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use redrive_resources::ReplayRecord;
+use redrive_resources::conditions::ReplayReason;
+use redrive_worker::plan::NewPlan;
+
 use super::approval::Allowance;
 use super::conditions::ReplayConditionUpdate;
-use crate::replay_worker::plan::NewPlan;
-use crate::resources::ReplayRecord;
-use crate::resources::conditions::ReplayReason;
 
 /// The next step of a replay.
 #[derive(Clone, Debug, PartialEq)]

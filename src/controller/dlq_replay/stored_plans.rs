@@ -9,15 +9,15 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ObjectMeta, PostParams};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::{Mutex, MutexGuard};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::messages::PlannedMessages;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{DlqReplay, ReplayOperation, ReplayPlan};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
 use super::uid;
 use crate::controller::api_server::{WriteError, written};
 use crate::kubernetes::replay::job::{LABEL_NAME, LABEL_NAMESPACE};
-use crate::resources::{DlqReplay, ReplayOperation, ReplayPlan};
 
 const KEY: &str = "fingerprints";
 

@@ -1,6 +1,8 @@
 //! Writes the controller's fields of a replay's status if they differ, and publishes an event if the phase has changed.
 
 use kube::ResourceExt;
+use redrive_resources::conditions::{ReplayReason, now};
+use redrive_resources::{DlqReplay, DlqReplayStatus};
 
 use super::super::Context;
 use super::super::api_server::WriteError;
@@ -8,8 +10,6 @@ use super::super::events::EventKind;
 use super::super::patch_status::{patch_status, steps};
 use super::changes;
 use super::conditions::{self, ReplayConditionUpdate, ReplayPhase};
-use crate::resources::conditions::{ReplayReason, now};
-use crate::resources::{DlqReplay, DlqReplayStatus};
 
 /// The fields of the status that the worker writes.
 const WORKER_FIELDS: [&str; 1] = ["progress"];

@@ -11,13 +11,13 @@ use kube::runtime::reflector::ObjectRef;
 use kube::runtime::reflector::store::Writer;
 use kube::runtime::{PredicateConfig, WatchStreamExt, watcher};
 use kube::{Api, Client, Resource, ResourceExt};
+use redrive_brokers::address_guard::AddressGuard;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::stored_plans::StoredPlans;
 use super::workers::ReplayWorkers;
 use super::{GuardedReplay, Replays, line, on_error, planning, reconcile};
-use crate::brokers::address_guard::AddressGuard;
 use crate::controller::{Context, OperatorSettings, WorkerMode, watching};
 use crate::kubernetes::replay::{in_process, job};
 

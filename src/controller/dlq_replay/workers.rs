@@ -1,11 +1,11 @@
 //! Where the workers of replays run: in Jobs, or inside the operator.
 
 use kube::ResourceExt;
+use redrive_resources::DlqReplay;
 
 use crate::kubernetes::replay::in_process::InProcessWorkers;
 use crate::kubernetes::replay::job::{JobError, Jobs};
 use crate::kubernetes::replay::{WorkerInput, WorkerState};
-use crate::resources::DlqReplay;
 
 /// The workers of all replays.
 pub(super) enum ReplayWorkers {

@@ -13,16 +13,16 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, LabelSetEncoder};
 use prometheus_client::metrics::MetricType;
 use redrive_replay::run::ReplayStage;
+use redrive_resources::{
+    Bucket, CauseCount, CollectorStatus, Condition, DeadLetterSurvey, DlqReplay, RecoveryStatus,
+    RetryPipeline, TargetKind, Time,
+};
 use redrive_topology::desired::QueuePurpose;
 
 use super::Context;
 use super::queue_metrics::QueueNumbers;
 use super::retry_pipeline::DriftNumbers;
 use crate::ops::metrics::family;
-use crate::resources::{
-    Bucket, CauseCount, CollectorStatus, Condition, DeadLetterSurvey, DlqReplay, RecoveryStatus,
-    RetryPipeline, TargetKind, Time,
-};
 
 /// Collects the metrics of all resources of one controller.
 pub(super) struct Resources(pub(super) Weak<Context>);

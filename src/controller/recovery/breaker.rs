@@ -1,14 +1,14 @@
 //! The next state of a pipeline's circuit breaker. Pure.
 
 use redrive_replay::recovery::retry_breaker::RetryBreaker;
-use redrive_replay::recovery::traffic::TrafficHistory;
+use redrive_replay::recovery::traffic::TrafficSamples;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{
+    BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
+};
 use redrive_topology::consumers::{BlindSpot, ConsumerVerdict};
 
 use crate::controller::consumer_verdicts::LastConsumerCheck;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{
-    BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
-};
 
 /// The state that the status reports.
 pub(super) fn current(pipeline: &RetryPipeline) -> Option<&BreakerStatus> {
@@ -41,7 +41,7 @@ pub(super) fn prevents_draining(
 pub(super) fn next(
     pipeline: &RetryPipeline,
     breaker: &mut RetryBreaker,
-    traffic: Option<&TrafficHistory>,
+    traffic: Option<&TrafficSamples>,
     consumers: LastConsumerCheck,
     retries: usize,
     is_blocked: bool,

@@ -5,22 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use redrive_replay::keys::SharedHistory;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_replay::keys::SharedKeyRecords;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::undated;
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::settings::RunFence;
+use redrive_resources::{DlqReplay, RetryPipeline, UndatedMessages};
+use redrive_worker::clock;
+use redrive_worker::keys::KeyRecordRead;
+use redrive_worker::plan::build_classifier;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay_worker::clock;
-use crate::replay_worker::keys::HistoryRead;
-use crate::replay_worker::plan::build_classifier;
-use crate::resources::{DlqReplay, RetryPipeline, UndatedMessages};
 
 /// What a count needs to know from the state of recovery.
 #[derive(Clone, Debug, Default)]
@@ -132,11 +131,11 @@ async fn read_history(
     run: &RunSettings,
     now: Timestamp,
     stop: &CancellationToken,
-) -> Result<Option<SharedHistory>, ScanError> {
+) -> Result<Option<SharedKeyRecords>, ScanError> {
     let classifier = build_classifier(run, dlq.max_header_size())?;
-    let read = HistoryRead {
+    let read = KeyRecordRead {
         reads_work_topics: false,
-        ..HistoryRead::of_selection(run, classifier, RunFence::at(0, now))
+        ..KeyRecordRead::of_selection(run, classifier, RunFence::at(0, now))
     };
     read.run(dlq, stop).await
 }
@@ -144,7 +143,7 @@ async fn read_history(
 struct RecoveryCounter {
     classifier: ReplayClassifier,
     withheld: Arc<HashSet<Fingerprint>>,
-    history: Option<SharedHistory>,
+    history: Option<SharedKeyRecords>,
     now: Timestamp,
     census: DeadLetterCensus,
 }
@@ -152,7 +151,7 @@ struct RecoveryCounter {
 impl MessageVisitor for RecoveryCounter {
     fn visit(&mut self, message: Message) {
         let is_withheld = !self.withheld.is_empty() && self.withheld.contains(&Fingerprint::of(&message));
-        let history = self.history.as_ref().map(SharedHistory::read);
+        let history = self.history.as_ref().map(SharedKeyRecords::read);
         self.census.add(message, is_withheld, history.as_deref(), &mut self.classifier, self.now);
     }
 }

@@ -2,22 +2,22 @@
 
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::timing::{RecoveryAction, RecoveryTiming};
 use redrive_replay::recovery::usual_traffic::UsualTraffic;
 use redrive_replay::selection::schedule::GiveUpReason;
-use redrive_replay::time::TimestampExt;
+use redrive_resources::annotations::RECOVERY_OF;
+use redrive_resources::conditions::{ReplayReason, shortened};
+use redrive_resources::{
+    BreakerMode, DlqReplay, QueueRole, Recovery, RecoveryOverload, RecoveryState, RecoveryStatus,
+    ReplayRecovery, RetryMode, RetryPipeline, Time,
+};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::pipeline::REPLAY_LIMIT_CATEGORY;
 use sha2::{Digest, Sha256};
 
 use super::explanation::{self, describe_time, to_time};
-use crate::resources::annotations::RECOVERY_OF;
-use crate::resources::conditions::{ReplayReason, shortened};
-use crate::resources::{
-    BreakerMode, DlqReplay, QueueRole, Recovery, RecoveryOverload, RecoveryState, RecoveryStatus,
-    ReplayRecovery, RetryMode, RetryPipeline, Time,
-};
 
 /// The number of ended automatic replays that are kept for each pipeline.
 const KEPT_REPLAYS: usize = 10;

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::to_epoch_millis;
 use redrive_replay::recovery::timing::RecoveryTiming;
 use redrive_replay::selection::schedule::GiveUpReason;
-use redrive_replay::time::to_epoch_millis;
-
-use crate::resources::{GivenUpMessages, RecoveryStatus, Time, timestamp};
+use redrive_resources::{GivenUpMessages, RecoveryStatus, Time, timestamp};
 
 /// Rounds up, because the status has whole seconds.
 pub(super) fn to_time(time: Timestamp) -> Option<Time> {

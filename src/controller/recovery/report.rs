@@ -1,13 +1,13 @@
 //! Writes `status.recovery`, with an event for each change of state.
 
+use redrive_resources::conditions::shortened;
+use redrive_resources::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 use serde_json::json;
 
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
-use crate::resources::conditions::shortened;
-use crate::resources::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
 /// Writes nothing if the status is the same.
 pub(super) async fn save(

@@ -4,13 +4,12 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use redrive_brokers::interface::{BrokerError, QueueObserver};
 use redrive_replay::recovery::traffic::TrafficSample;
 use redrive_replay::settings::thresholds::STATISTICS_INTERVAL;
+use redrive_resources::{QueueRole, RetryPipeline};
+use redrive_worker::clock;
 use tokio::time::{Instant, sleep_until};
-
-use crate::brokers::interface::{BrokerError, QueueObserver};
-use crate::replay_worker::clock;
-use crate::resources::{QueueRole, RetryPipeline};
 
 /// The minimum time between two samples on one broker.
 const SAMPLE_SPACING: Duration = Duration::from_millis(50);

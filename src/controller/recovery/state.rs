@@ -6,29 +6,29 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::{BrokerError, ScanError};
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::retry_breaker::RetryBreaker;
 use redrive_replay::recovery::timing::{AttemptResult, RecoveryTiming};
-use redrive_replay::recovery::traffic::TrafficHistory;
+use redrive_replay::recovery::traffic::TrafficSamples;
 use redrive_replay::recovery::usual_traffic::UsualTraffic;
 use redrive_replay::settings::thresholds::{
     HOLD_TIME, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TICK, WINDOW,
 };
-use redrive_replay::time::TimestampExt;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{
+    DlqReplay, RecoveryOverload, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time,
+};
 
 use super::breaker;
 use super::count::{CountRequest, CountedDeadLetters, OldUndated};
 use super::decision::{Blockage, RecoveryFacts, RecoveryStep, UNREADABLE, decide};
 use super::explanation::to_time;
 use super::sampling::PipelineSample;
-use crate::brokers::interface::{BrokerError, ScanError};
 use crate::controller::consumer_verdicts::LastConsumerCheck;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{
-    DlqReplay, RecoveryOverload, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time,
-};
 
 /// What follows from one generation of a pipeline's spec.
 struct CheckedRule {
@@ -72,7 +72,7 @@ struct OpenReplay {
 
 pub(crate) struct PipelineRecovery {
     rule: CheckedRule,
-    traffic: TrafficHistory,
+    traffic: TrafficSamples,
     is_sampled: bool,
     usual: UsualTraffic,
     pub(super) timing: RecoveryTiming,
@@ -103,7 +103,7 @@ impl PipelineRecovery {
         let status = pipeline.recovery_status().cloned().unwrap_or_default();
         let mut recovery = Self {
             rule: CheckedRule::of(pipeline),
-            traffic: TrafficHistory::default(),
+            traffic: TrafficSamples::default(),
             is_sampled: false,
             usual: UsualTraffic::default(),
             timing: match pipeline.spec.broker.capabilities().kind {
@@ -172,7 +172,7 @@ impl PipelineRecovery {
                     self.usual.add_counters(sample.counters);
                 }
             }
-            Ok(None) => self.traffic = TrafficHistory::default(),
+            Ok(None) => self.traffic = TrafficSamples::default(),
             Err(error) if has_lasted(&mut self.unsampled_since, now) => {
                 self.fail("BrokerError", format!("it can't read the broker's counters: {error}"), None);
             }

@@ -6,8 +6,11 @@ use std::time::Duration;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt};
+use redrive_brokers::interface::{BrokerError, ScanError};
 use redrive_replay::run::ReplayStage;
 use redrive_replay::settings::thresholds::TICK;
+use redrive_resources::{DlqReplay, RetryPipeline};
+use redrive_worker::clock;
 use serde_json::json;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
@@ -19,15 +22,12 @@ use super::decision::RecoveryStep;
 use super::report;
 use super::sampling::{PipelineSample, PipelineSampler, SampleTurns};
 use super::state::PipelineRecovery;
-use crate::brokers::interface::{BrokerError, ScanError};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::controller::dlq_replay::{recovery_inputs, resolve};
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::retry_pipeline::{current, uid};
-use crate::replay_worker::clock;
-use crate::resources::{DlqReplay, RetryPipeline};
 
 type CountResult = Result<CountedDeadLetters, ScanError>;
 

@@ -1,10 +1,9 @@
 //! The last applied spec, as the status stores it. While an edit waits, Redrive repairs the objects of this spec.
 
+use redrive_resources::{JsonObject, RetryPipeline, RetryPipelineSpec, SourceBinding};
 use redrive_topology::model::ObjectKey;
 use redrive_topology::ownership::Inventory;
 use serde_json::{Map, Value, json};
-
-use crate::resources::{JsonObject, RetryPipeline, RetryPipelineSpec, SourceBinding};
 
 /// The fields that determine the objects on the broker.
 const PARTS: [&str; 5] = ["source", "retry", "deadLetter", "settings", "mergePolicy"];

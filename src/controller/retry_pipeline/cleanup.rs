@@ -16,6 +16,9 @@ use std::time::{Duration, Instant};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
+use redrive_resources::annotations::RELEASE;
+use redrive_resources::conditions::{PipelineReason, now};
+use redrive_resources::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
 use redrive_topology::model::ObjectKey;
 
 use super::super::Context;
@@ -26,9 +29,6 @@ use super::removal::{Deletion, RemovalStep};
 use super::{
     conditions, deletion_backoff_key, finalizer, freshness, inventory, report, resolve, update_status,
 };
-use crate::resources::annotations::RELEASE;
-use crate::resources::conditions::{PipelineReason, now};
-use crate::resources::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
 
 /// The next action of a deletion.
 enum CleanupNext {

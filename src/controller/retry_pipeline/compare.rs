@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 
 use kube::ResourceExt;
+use redrive_resources::annotations::ALLOW_RECREATE;
+use redrive_resources::{DriftAction, DriftPolicy};
+use redrive_topology::change_list::{Blocked, BlockedBy, ChangeList, StagedStep, Step};
 use redrive_topology::consumers::{BlindSpot, ConsumerVerdict};
 use redrive_topology::desired::{Desired, QueuePurpose};
 use redrive_topology::diff::{self, ComparisonInput, Diff, diff};
@@ -12,7 +15,6 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::{Observed, Totals};
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::{Blocked, BlockedBy, Plan, PlannedStep, Step};
 use redrive_topology::queue_troubles::{QueueTrouble, troubles_with_nodes};
 use redrive_topology::read_safety::ReadVhost;
 use redrive_topology::retired_queues::{self, RetiredQueue};
@@ -25,8 +27,6 @@ use super::prepared::PreparedPipeline;
 use super::state::{DetectedDrift, PipelineState};
 use crate::controller::claims::QueueClaims;
 use crate::controller::vhost::{Observation, VhostError, VhostState};
-use crate::resources::annotations::ALLOW_RECREATE;
-use crate::resources::{DriftAction, DriftPolicy};
 
 /// The result of a comparison.
 pub(super) struct Comparison {
@@ -39,9 +39,9 @@ pub(super) struct Comparison {
 }
 
 /// A change list, with the inventory before and after it is written.
-pub(super) struct PlannedWrite {
+pub(super) struct PendingWrite {
     pub(super) intended: Inventory,
-    pub(super) plan: Plan,
+    pub(super) change_list: ChangeList,
     pub(super) inventory: Inventory,
 }
 
@@ -57,10 +57,10 @@ impl Comparison {
     }
 
     /// Keeps only the inventories and the change list, to save memory: a thousand pipelines may wait for their writes.
-    pub(super) fn into_write(mut self, before: &Inventory) -> PlannedWrite {
+    pub(super) fn into_write(mut self, before: &Inventory) -> PendingWrite {
         let intended = self.diff.intended(before);
-        self.diff.plan.steps.shrink_to_fit();
-        PlannedWrite { intended, plan: self.diff.plan, inventory: self.diff.inventory }
+        self.diff.change_list.steps.shrink_to_fit();
+        PendingWrite { intended, change_list: self.diff.change_list, inventory: self.diff.inventory }
     }
 
     /// Whether all queues that the change list relies on have a leader. If not, the observation lists the others.
@@ -71,8 +71,8 @@ impl Comparison {
     }
 
     fn deletes(&self, queue: &str) -> bool {
-        let is_it = |planned: &PlannedStep| matches!(&planned.step, Step::DeleteQueue(name) if name == queue);
-        self.diff.plan.steps.iter().any(is_it)
+        let is_it = |planned: &StagedStep| matches!(&planned.step, Step::DeleteQueue(name) if name == queue);
+        self.diff.change_list.steps.iter().any(is_it)
     }
 }
 
@@ -106,7 +106,7 @@ pub(super) fn compare(
     let mut diff = diff(&context);
     if pipeline.pipeline.is_originals_queue_requested {
         diff.keep_only_originals_queue(&context);
-        let writes = !diff.plan.steps.is_empty();
+        let writes = !diff.change_list.steps.is_empty();
         let state = PipelineState {
             complete: false,
             ..pipeline_state(pipeline, &diff, inventory, state, unsupported)
@@ -127,7 +127,7 @@ pub(super) fn compare(
     let report_only = (*settled || diff.keeps_applied)
         && object.spec.drift_policy() == DriftPolicy::Report
         && !differences.is_empty();
-    let writes = unsupported.is_empty() && !report_only && !diff.plan.steps.is_empty();
+    let writes = unsupported.is_empty() && !report_only && !diff.change_list.steps.is_empty();
     let action = if writes { DriftAction::Repaired } else { DriftAction::Reported };
     let drift = repairable_drift(differences, action, &state.changes);
     let state = pipeline_state(pipeline, &diff, inventory, state, unsupported);
@@ -153,7 +153,7 @@ pub(super) async fn compare_and_prove(
     }
     let state = &observation.state;
     let queues = first.unproven().iter().cloned().collect();
-    let proof = observation.prove_empty(queues, first.diff.plan.moves).await;
+    let proof = observation.prove_empty(queues, first.diff.change_list.moves).await;
     let mut empty = proof.queues.empty.clone();
     let mut comparison = compare(pipeline, inventory, &empty, state, claims);
     let work_queue = &pipeline.pipeline.spec.source.queue;
@@ -165,7 +165,7 @@ pub(super) async fn compare_and_prove(
         empty.remove(work_queue);
         comparison = compare(pipeline, inventory, &empty, state, claims);
     }
-    let moves = &comparison.diff.plan.moves;
+    let moves = &comparison.diff.change_list.moves;
     comparison.state.blocked.extend(proof.moves.obstacles(moves));
     let unasked = proof.queues.unasked.as_ref().map(|error| describe_error(&pipeline.object, error));
     comparison.state.interruption = waits_for_nodes.or(unasked).or_else(|| proof.moves.interruption(moves));
@@ -203,11 +203,12 @@ fn pipeline_state(
     unsupported: Vec<Unsupported>,
 ) -> PipelineState {
     let seen = &vhost.activity.seen;
-    let settled = diff.plan.steps.is_empty() && unsupported.is_empty();
-    let troubles = troubles_with_nodes(&diff.desired, &diff.plan.draining, seen, &vhost.observed.outages);
+    let settled = diff.change_list.steps.is_empty() && unsupported.is_empty();
+    let troubles =
+        troubles_with_nodes(&diff.desired, &diff.change_list.draining, seen, &vhost.observed.outages);
     let drift = blocked_drift(diff, pipeline.settled, &troubles, &vhost.changes);
     let troubles = troubles.into_iter().map(|QueueTrouble { blocked, .. }| blocked);
-    let blocked = explain_first_refusal(pipeline, diff.plan.blocked.clone()).into_iter();
+    let blocked = explain_first_refusal(pipeline, diff.change_list.blocked.clone()).into_iter();
     let is_external = pipeline.pipeline.spec.dead_letter.is_external;
     let retired_queues = retired_queues::list(diff, &vhost.observed);
     PipelineState {
@@ -220,15 +221,16 @@ fn pipeline_state(
         // With nothing to write, the comparison's inventory matches the vhost.
         inventory: if settled { diff.inventory.clone() } else { inventory.clone() },
         complete: settled && !diff.recreates,
-        has_markers: settled && diff.plan.blocked.iter().all(|blocked| blocked.by != BlockedBy::Conflict),
+        has_markers: settled
+            && diff.change_list.blocked.iter().all(|blocked| blocked.by != BlockedBy::Conflict),
         blocked: blocked.chain(troubles).collect(),
         unsupported,
-        draining: diff.plan.draining.clone(),
-        moves: diff.plan.moves.clone(),
+        draining: diff.change_list.draining.clone(),
+        moves: diff.change_list.moves.clone(),
         interruption: None,
         recreates: diff.recreates,
         keeps_applied: diff.keeps_applied,
-        pending: diff.plan.pending.clone(),
+        pending: diff.change_list.pending.clone(),
         drift,
         depths: depths(&diff.desired, &retired_queues, &vhost.observed),
         retired_queues,

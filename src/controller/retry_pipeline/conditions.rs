@@ -3,17 +3,17 @@
 //! Messages name what a user can act on. They contain no times or counts that change on their own, because a condition
 //! is written only when it changes.
 
+use redrive_brokers::interface::BrokerError;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason, put, shortened};
+use redrive_resources::field_phrase::FieldPhrase;
+use redrive_resources::{Broker, Condition, RetryPipeline};
+use redrive_topology::change_list::{Blocked, BlockedBy, Move};
 use redrive_topology::consumers::{ConsumerMistake, ConsumerVerdict};
-use redrive_topology::plan::{Blocked, BlockedBy, Move};
 use redrive_topology::validate::Unsupported;
 
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
-use crate::brokers::interface::BrokerError;
 use crate::controller::vhost::VhostError;
-use crate::resources::conditions::{PipelineCondition, PipelineReason, put, shortened};
-use crate::resources::field_phrase::FieldPhrase;
-use crate::resources::{Broker, Condition, RetryPipeline};
 
 /// The maximum number of findings that one message lists.
 const NAMED: usize = 4;
@@ -371,9 +371,9 @@ pub(super) fn listed(texts: Vec<String>) -> String {
 #[cfg(test)]
 mod tests {
     use k8s_openapi::jiff::Timestamp;
+    use redrive_resources::Time;
 
     use super::*;
-    use crate::resources::Time;
 
     #[test]
     fn the_transition_time_moves_only_with_the_status() {

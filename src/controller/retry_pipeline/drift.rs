@@ -1,13 +1,13 @@
 //! Drift to report, with the user who caused it and what Redrive does about it.
 
+use redrive_resources::DriftAction;
+use redrive_topology::change_list::{Blocked, BlockedBy};
 use redrive_topology::diff::Diff;
 use redrive_topology::drift::ObjectDrift;
-use redrive_topology::plan::{Blocked, BlockedBy};
 use redrive_topology::queue_troubles::QueueTrouble;
 
 use super::state::DetectedDrift;
 use crate::controller::broker_events::ChangeFeed;
-use crate::resources::DriftAction;
 
 /// Adds the findings whose objects `known` does not name yet.
 pub(super) fn add_drift(known: &mut Vec<DetectedDrift>, findings: &[DetectedDrift]) {
@@ -40,7 +40,7 @@ pub(super) fn blocked_drift(
     changes: &ChangeFeed,
 ) -> Vec<DetectedDrift> {
     let is_drift = |blocked: &&Blocked| settled && !blocked.by.refuses_edit() && !blocked.by.may_recover();
-    let blocked = diff.plan.blocked.iter().filter(is_drift);
+    let blocked = diff.change_list.blocked.iter().filter(is_drift);
     let blocked = blocked.map(|blocked| drift(blocked, author(blocked, diff, changes)));
     let troubles = troubles.iter().filter(|trouble| !trouble.blocked.by.may_recover());
     let troubles = troubles.map(|trouble| DetectedDrift {

@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use redrive_resources::RetryPipeline;
+use redrive_resources::annotations::CLEANUP_FINALIZER;
 
 use super::super::Context;
 use super::super::api_server::{WriteError, set_finalizers};
 use super::freshness;
-use crate::resources::RetryPipeline;
-use crate::resources::annotations::CLEANUP_FINALIZER;
 
 /// Immediate attempts to remove the finalizer, before the usual backoff.
 const ATTEMPTS: usize = 3;

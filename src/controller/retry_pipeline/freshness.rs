@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
+use redrive_resources::RetryPipeline;
 
 use super::super::Context;
 use super::super::api_server::{WriteError, written};
 use super::uid;
-use crate::resources::RetryPipeline;
 
 /// The resource version of the operator's last status write, by UID.
 #[derive(Debug, Default)]

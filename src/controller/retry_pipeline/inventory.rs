@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use redrive_resources::{InventoryEntry, InventoryState, ObjectKind, RetryPipeline};
 use redrive_topology::model::{Args, BindingSpec, ObjectKey};
 use redrive_topology::ownership::{Inventory, ObjectRecord, RecordState};
-
-use crate::resources::{InventoryEntry, InventoryState, ObjectKind, RetryPipeline};
 
 /// The inventory in a pipeline's status.
 pub(crate) fn read(object: &RetryPipeline) -> Inventory {
@@ -104,8 +103,9 @@ impl<'a> Group<'a> {
 
 #[cfg(test)]
 mod tests {
+    use redrive_resources::RetryPipelineStatus;
+
     use super::*;
-    use crate::resources::RetryPipelineStatus;
 
     #[test]
     fn an_inventory_reads_back_as_it_was_written() {

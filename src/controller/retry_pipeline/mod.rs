@@ -42,6 +42,8 @@ pub(crate) use freshness::{LastWritten, current};
 use kube::runtime::controller::Action;
 use kube::{Resource, ResourceExt};
 pub(crate) use originals::OriginalsRequests;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_resources::RetryPipeline;
 use redrive_topology::changes::PipelineObjects;
 use redrive_topology::desired::Desired;
 use redrive_topology::ownership::Inventory;
@@ -53,7 +55,7 @@ use tracing::Instrument as _;
 pub(crate) use unlisted_bindings::UnlistedBindings;
 pub(crate) use watched::WatchedPipelines;
 
-use self::compare::{Comparison, PlannedWrite, compare, compare_and_prove};
+use self::compare::{Comparison, PendingWrite, compare, compare_and_prove};
 use self::obstacle::Obstacle;
 use self::own_objects::{holds_for_vhost, own_objects};
 use self::prepared::PreparedPipeline;
@@ -64,9 +66,7 @@ use super::events::EventKind;
 use super::pipeline_name::PipelineName;
 use super::vhost::{Observation, OwnObjects, VhostError, VhostReader, VhostState};
 use super::{Context, GuardedPipeline, backoff};
-use crate::brokers::rabbitmq::Endpoint;
 use crate::ops::metrics::ReconcileResult;
-use crate::resources::RetryPipeline;
 
 /// The maximum number of write rounds. A pipeline needs fewer: build, switch over, remove.
 const MOST_WRITES: usize = 5;
@@ -269,15 +269,16 @@ impl Reconciliation<'_> {
                 }
                 return Ok(self.finish(comparison.diff.desired, comparison.state, &observation.state));
             }
-            let PlannedWrite { intended, plan, inventory } = comparison.into_write(&self.inventory);
-            Box::pin(self.record_lost_bindings(&plan)).await?;
+            let PendingWrite { intended, change_list, inventory } = comparison.into_write(&self.inventory);
+            Box::pin(self.record_lost_bindings(&change_list)).await?;
             Box::pin(self.record(intended)).await?;
             let known = PipelineObjects::of(&self.pipeline.pipeline, &inventory);
-            let previous = Box::pin(takeover::record(&self.pipeline.object, &plan, self.context)).await?;
+            let previous =
+                Box::pin(takeover::record(&self.pipeline.object, &change_list, self.context)).await?;
             // The expected state does not reflect deletions.
-            let deletes = plan.deletes();
+            let deletes = change_list.deletes();
             self.context.reported.begin_repair(&self.pipeline.object, &self.drift);
-            let expected = observation.declare(plan, known).await?;
+            let expected = observation.declare(change_list, known).await?;
             if let Some(previous) = previous {
                 Box::pin(takeover::report(&self.pipeline.object, previous, self.context)).await;
             }

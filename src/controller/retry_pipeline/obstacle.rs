@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_brokers::interface::BrokerError;
+use redrive_resources::RetryPipeline;
 use redrive_topology::validate::Problem;
 
 use super::resolve;
-use crate::brokers::interface::BrokerError;
 use crate::controller::vhost::VhostError;
-use crate::resources::RetryPipeline;
 
 /// What keeps a pipeline from being declared, as its conditions will report it.
 #[derive(Debug)]

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use redrive_resources::RetryPipeline;
 use redrive_topology::desired::QueuePurpose;
 use tokio::sync::{mpsc, oneshot};
 
@@ -19,7 +20,6 @@ use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::VhostError;
-use crate::resources::RetryPipeline;
 
 /// A pipeline that is suspended or deleted meanwhile does not answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use redrive_brokers::rabbitmq::ObjectNames;
+use redrive_topology::change_list::Step;
 use redrive_topology::generations;
 use redrive_topology::model::ObjectKey;
 use redrive_topology::names::OWNER_EXCHANGE;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::ownership::{Inventory, RecordState};
-use redrive_topology::plan::Step;
 
 use super::compare::Comparison;
 use super::prepared::PreparedPipeline;
-use crate::brokers::rabbitmq::ObjectNames;
 
 /// The names of all objects that a comparison of this pipeline needs.
 pub(super) fn own_objects(pipeline: &PreparedPipeline, facts: &BrokerFacts) -> ObjectNames {
@@ -56,7 +56,7 @@ pub(super) fn holds_for_vhost(comparison: &Comparison, inventory: &Inventory, na
             }
     });
     // An existing object without the pipeline's ownership marker requires a read of the whole vhost.
-    let declares_only = diff.plan.steps.iter().all(|planned| {
+    let declares_only = diff.change_list.steps.iter().all(|planned| {
         matches!(
             planned.step,
             Step::CreateQueue { .. }

@@ -3,6 +3,9 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use redrive_resources::{
+    ChosenQueueType, ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec, Source,
+};
 use redrive_topology::model::Args;
 use redrive_topology::observed::Observed;
 use redrive_topology::ownership::{Inventory, QueueClaim};
@@ -10,7 +13,6 @@ use redrive_topology::spec::Identity;
 use redrive_topology::validate::{Pipeline, Problem, validate};
 
 use super::{applied, inventory, takeover, uid};
-use crate::resources::{ChosenQueueType, ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec, Source};
 
 /// A pipeline to compare with its vhost.
 pub(crate) struct PreparedPipeline {

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_resources::RetryPipeline;
 use redrive_topology::changes::PipelineObjects;
 use redrive_topology::model::Arg;
 use redrive_topology::observed::Observed;
@@ -12,12 +15,9 @@ use redrive_topology::spec::Identity;
 use super::obstacle::Obstacle;
 use super::prepared::identity;
 use super::{changed_broker, inventory, uid};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Endpoint;
 use crate::controller::Context;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{EmptinessProof, Observation, VhostError, VhostReader};
-use crate::resources::RetryPipeline;
 
 /// The maximum number of write rounds. A step needs fewer.
 const MOST_WRITES: usize = 5;
@@ -79,7 +79,7 @@ impl Deletion<'_> {
                 return Err(obstacle);
             }
             let removal = self.removal(&identity, &inventory, &observation.state.observed);
-            let (plan, finished) = match step {
+            let (change_list, finished) = match step {
                 RemovalStep::Prove => return Ok(prove(&removal, &observation).await),
                 RemovalStep::Unbind => {
                     // Queues that were proven empty with the bindings in place must be proven empty again without them.
@@ -91,10 +91,10 @@ impl Deletion<'_> {
                     (removal.delete(), RemovalResult::Deleted { left: removal.left_over() })
                 }
             };
-            if plan.steps.is_empty() {
+            if change_list.steps.is_empty() {
                 return Ok(finished);
             }
-            observation.delete(plan).await?;
+            observation.delete(change_list).await?;
         }
         Err(Obstacle::Vhost(VhostError::Raced("the pipeline".to_owned())))
     }

@@ -8,14 +8,14 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use redrive_resources::RetryPipeline;
+use redrive_resources::annotations::ACCEPT_BROKER;
+use redrive_resources::conditions::PipelineReason;
 
 use super::super::Context;
 use super::super::api_server::WriteError;
 use super::{conditions, freshness, report, resolve, update_status};
 use crate::kubernetes::rabbitmq_cluster::resource_of;
-use crate::resources::RetryPipeline;
-use crate::resources::annotations::ACCEPT_BROKER;
-use crate::resources::conditions::PipelineReason;
 
 /// Clears the previous broker's records from the status if the broker was replaced. Returns the updated resource.
 pub(super) async fn forget_replaced_broker(

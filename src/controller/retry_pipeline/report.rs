@@ -3,8 +3,10 @@
 use std::collections::{BTreeSet, HashMap};
 
 use parking_lot::Mutex;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason};
+use redrive_resources::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
+use redrive_topology::change_list::Blocked;
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::Blocked;
 use redrive_topology::temporary_queues;
 use redrive_topology::validate::Pipeline;
 
@@ -17,8 +19,6 @@ use super::drift::add_drift;
 use super::obstacle::Obstacle;
 use super::state::{DetectedDrift, PipelineState};
 use super::{inventory, uid, update_status};
-use crate::resources::conditions::{PipelineCondition, PipelineReason};
-use crate::resources::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
 
 /// The maximum number of findings that wait to be reported. The next check finds unrepaired drift again.
 const MOST_UNREPORTED: usize = 256;

@@ -3,21 +3,21 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_resources::conditions::PipelineReason;
+use redrive_resources::{Broker, RetryPipeline};
 use redrive_topology::rights::{UsedName, uses};
 use redrive_topology::validate::Pipeline;
 
 use super::super::Context;
 use super::super::secrets::{self, SecretKey};
 use super::secret_grants::{self, SecretGrantError};
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError, external_id};
 use crate::kubernetes::rabbitmq_cluster;
 use crate::kubernetes::rabbitmq_cluster::{
     ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
 };
-use crate::resources::conditions::PipelineReason;
-use crate::resources::{Broker, RetryPipeline};
 
 /// Why the broker of a pipeline can't be found, or may not be used by it.
 #[derive(Debug, thiserror::Error)]

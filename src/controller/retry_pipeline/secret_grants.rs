@@ -2,9 +2,8 @@
 //!
 //! Grants have the syntax of a RabbitmqCluster's, with the word `topics` or `queues` in the place of the vhost.
 
+use redrive_resources::annotations::GRANTS;
 use redrive_topology::rights::{Grants, Malformed, UsedName};
-
-use crate::resources::annotations::GRANTS;
 
 /// Why a namespace may not use a topic or queue with a Secret.
 #[derive(Debug, thiserror::Error)]

@@ -2,18 +2,18 @@
 
 use std::fmt;
 
+use redrive_resources::{DriftAction, UnlistedBinding};
+use redrive_topology::change_list::{Blocked, Move, PendingEdit};
 use redrive_topology::consumers::ConsumerVerdict;
 use redrive_topology::desired::QueuePurpose;
 use redrive_topology::finding::Finding;
 use redrive_topology::model::Queue;
 use redrive_topology::observed::Totals;
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::{Blocked, Move, PendingEdit};
 use redrive_topology::retired_queues::RetiredQueue;
 use redrive_topology::validate::Unsupported;
 
 use crate::controller::broker_events::Detection;
-use crate::resources::{DriftAction, UnlistedBinding};
 
 /// The state of a pipeline on its broker.
 #[derive(Debug)]

@@ -4,8 +4,11 @@
 //! ownership markers for ever.
 
 use kube::ResourceExt;
+use redrive_resources::RetryPipeline;
+use redrive_resources::annotations::TAKE_OVER;
+use redrive_resources::conditions::{cut, now};
+use redrive_topology::change_list::{ChangeList, Step};
 use redrive_topology::ownership::owner_of;
-use redrive_topology::plan::{Plan, Step};
 use redrive_topology::spec::Identity;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -15,9 +18,6 @@ use super::uid;
 use crate::controller::Context;
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
-use crate::resources::RetryPipeline;
-use crate::resources::annotations::TAKE_OVER;
-use crate::resources::conditions::{cut, now};
 
 /// The longest UID that a status holds. Any user of the broker can write a marker with a longer one.
 const MAX_UID: usize = 64;
@@ -60,10 +60,10 @@ fn parse_owner(owner: &str) -> Option<[String; 3]> {
 /// resource.
 pub(super) async fn record(
     object: &RetryPipeline,
-    plan: &Plan,
+    change_list: &ChangeList,
     context: &Context,
 ) -> Result<Option<Identity>, Obstacle> {
-    let previous = plan.steps.iter().find_map(|planned| match &planned.step {
+    let previous = change_list.steps.iter().find_map(|planned| match &planned.step {
         Step::Unmark(marker) => owner_of(marker).filter(|owner| owner.uid != uid(object)),
         _ => None,
     });

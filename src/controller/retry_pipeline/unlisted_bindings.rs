@@ -8,10 +8,12 @@ use std::collections::HashMap;
 
 use kube::ResourceExt;
 use parking_lot::{Mutex, MutexGuard};
+use redrive_resources::conditions::PipelineReason;
+use redrive_resources::{DriftPolicy, RetryPipeline, UnlistedBinding};
+use redrive_topology::change_list::{ChangeList, Stage, Step};
 use redrive_topology::changes::PipelineObjects;
 use redrive_topology::desired::Desired;
 use redrive_topology::model::Binding;
-use redrive_topology::plan::{Plan, Stage, Step};
 use redrive_topology::unlisted_bindings::{
     UnlistedRoutes, are_lost, are_marked, bindable_queues, is_bound, route, routes, unlisted,
 };
@@ -23,8 +25,6 @@ use super::state::PipelineState;
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
 use crate::controller::vhost::{VhostError, VhostState};
-use crate::resources::conditions::PipelineReason;
-use crate::resources::{DriftPolicy, RetryPipeline, UnlistedBinding};
 
 /// The unlisted bindings of one pipeline.
 #[derive(Debug, Default)]
@@ -54,9 +54,9 @@ impl UnlistedBindings {
     }
 
     /// Marks as lost the bindings of the queues that this change list declares again.
-    fn mark_lost(&self, uid: &str, plan: &Plan) {
+    fn mark_lost(&self, uid: &str, change_list: &ChangeList) {
         if let Some(KnownBindings { present, lost }) = self.lock().get_mut(uid) {
-            lost.extend(present.extract_if(.., |binding| are_lost(binding.destination.name(), plan)));
+            lost.extend(present.extract_if(.., |binding| are_lost(binding.destination.name(), change_list)));
         }
     }
 
@@ -135,10 +135,10 @@ impl Reconciliation<'_> {
     }
 
     /// Records which bindings are lost, before the change list removes the evidence by declaring their queue.
-    pub(super) async fn record_lost_bindings(&mut self, plan: &Plan) -> Result<(), Obstacle> {
-        self.context.unlisted_bindings.mark_lost(&self.pipeline.pipeline.identity.uid, plan);
+    pub(super) async fn record_lost_bindings(&mut self, change_list: &ChangeList) -> Result<(), Obstacle> {
+        self.context.unlisted_bindings.mark_lost(&self.pipeline.pipeline.identity.uid, change_list);
         let before = self.unlisted.clone();
-        self.unlisted.iter_mut().for_each(|((_, queue), is_lost)| *is_lost |= are_lost(queue, plan));
+        self.unlisted.iter_mut().for_each(|((_, queue), is_lost)| *is_lost |= are_lost(queue, change_list));
         self.record_changed_routes(&before).await
     }
 
@@ -195,15 +195,15 @@ impl Reconciliation<'_> {
         let pipeline = &self.pipeline.pipeline;
         let Ok(observation) = self.read(true).await else { return Err(VhostError::Stopped) };
         let observed = &observation.state.observed;
-        let mut plan = Plan::default();
+        let mut change_list = ChangeList::default();
         for binding in bindings.iter().filter(|binding| !observed.has_binding(binding)) {
-            plan.push(Stage::UserBinding, Step::Bind(binding.clone()));
+            change_list.push(Stage::UserBinding, Step::Bind(binding.clone()));
         }
-        if plan.steps.is_empty() {
+        if change_list.steps.is_empty() {
             return Ok(());
         }
         let known = PipelineObjects::of(pipeline, &self.inventory);
-        observation.declare(plan, known).await.map(drop)
+        observation.declare(change_list, known).await.map(drop)
     }
 
     async fn report_lost(&self, binding: &Binding, why: &str) {

@@ -4,11 +4,17 @@
 mod size;
 
 use kube::{Client, ResourceExt};
+use redrive_resources::conditions::{PipelineCondition, now, shortened};
+use redrive_resources::{
+    ChosenQueueType, ContractQueue, DeadLetterOwnership, DetectionMode, Drift, DriftDetection, DriftFinding,
+    Duration, Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth, QueueRole, RetryMode,
+    RetryPipeline, RetryPipelineStatus, Settings,
+};
+use redrive_topology::change_list::PendingEdit;
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, QueuePurpose as TopologyRole};
 use redrive_topology::model::{Queue, QueueType};
 use redrive_topology::observed::Totals;
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::PendingEdit;
 use redrive_topology::spec::SettingsSpec as TopologySettings;
 use redrive_topology::validate::Pipeline;
 use serde_json::json;
@@ -19,12 +25,6 @@ use super::{applied, inventory, takeover};
 use crate::controller::api_server::WriteError;
 use crate::controller::broker_events::Detection;
 use crate::controller::patch_status::{self, patch_status, set};
-use crate::resources::conditions::{PipelineCondition, now, shortened};
-use crate::resources::{
-    ChosenQueueType, ContractQueue, DeadLetterOwnership, DetectionMode, Drift, DriftDetection, DriftFinding,
-    Duration, Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth, QueueRole, RetryMode,
-    RetryPipeline, RetryPipelineStatus, Settings,
-};
 
 /// Keys of the status that other tasks write, and that must not be overwritten.
 const OF_OTHERS: [&str; 7] = [
@@ -84,7 +84,7 @@ pub(super) fn status_after(
     // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
     let millis = found.stretched_interval.and_then(|interval| i64::try_from(interval.as_millis()).ok());
-    status.stretched_poll_interval = millis.map(crate::resources::Duration::from_millis);
+    status.stretched_poll_interval = millis.map(redrive_resources::Duration::from_millis);
     status.unlisted_bindings.clone_from(&found.unlisted);
     status.retries_paused = found.has_paused_retries;
     status.cleanup = None;

@@ -6,6 +6,8 @@ use std::time::Duration;
 use futures::FutureExt;
 use kube::ResourceExt;
 use kube::runtime::reflector::Store;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason};
+use redrive_resources::{ChosenQueueType, Ownership, QueueRole, RetryMode, RetryPipeline};
 use redrive_topology::model::ObjectKey;
 use redrive_topology::ownership::ExistingPipelines;
 use redrive_topology::queue_troubles::StoredQueueProblem;
@@ -17,8 +19,6 @@ use crate::controller::GuardedPipeline;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{Pipelines, ReportedProblems, WatchedQueues};
 use crate::controller::watching::ListedNamespaces;
-use crate::resources::conditions::{PipelineCondition, PipelineReason};
-use crate::resources::{ChosenQueueType, Ownership, QueueRole, RetryMode, RetryPipeline};
 
 /// The pipelines that are watched.
 pub(crate) struct WatchedPipelines {

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
-use redrive_replay::cause::message_statistics::MessageHistogram;
-use redrive_replay::cause::row::percent;
-use redrive_replay::cause::sketch::TopValues;
+use redrive_dead_letter::cause::message_statistics::MessageHistogram;
+use redrive_dead_letter::cause::row::percent;
+use redrive_dead_letter::cause::sketch::TopValues;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::ReadCoverage;
-use redrive_replay::words::BrokerWords;
-
-use crate::resources::conditions::shortened;
-use crate::resources::{self, CauseCount, DeadLetterSurvey, RetryPipeline, Time, buckets, timestamp};
+use redrive_resources::conditions::shortened;
+use redrive_resources::{CauseCount, DeadLetterSurvey, RetryPipeline, Time, buckets, timestamp};
 
 /// The maximum number of causes, and of error types, that a status lists.
 const MAX_LISTED: usize = 10;
@@ -127,7 +126,7 @@ pub(super) fn status(
         messages: i64::try_from(messages).ok(),
         work_queue_unknown: i64::try_from(unknown).ok().filter(|count| *count > 0),
         oldest: histogram.oldest.filter(|_| !coverage.skips_oldest()).and_then(timestamp).map(Time),
-        retention: retention.filter(|millis| *millis > 0).map(resources::Duration::from_millis),
+        retention: retention.filter(|millis| *millis > 0).map(redrive_resources::Duration::from_millis),
         top_cause: causes.first().map(share),
         causes,
         error_types: buckets(&most_frequent(histogram.error_types)),

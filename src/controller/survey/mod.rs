@@ -9,7 +9,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kube::ResourceExt;
+use redrive_brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, ScanError};
+use redrive_resources::conditions::now;
+use redrive_resources::{DeadLetterSurvey, RetryPipeline};
 use redrive_topology::pipeline::Pipeline;
+use redrive_worker::survey::count_causes;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -19,10 +23,6 @@ use super::dlq_identity::{DlqIdentity, needs_queue};
 use super::dlq_replay::resolve;
 use super::patch_status::write_part;
 use super::retry_pipeline::uid;
-use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, ScanError};
-use crate::replay_worker::survey::count_causes;
-use crate::resources::conditions::now;
-use crate::resources::{DeadLetterSurvey, RetryPipeline};
 
 /// The interval between checks for queues that are due. A check reads only in-memory state.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use redrive_topology::change_list::{ChangeList, Stage, Step};
 use redrive_topology::effective::PolicyIndex;
-use redrive_topology::plan::{Plan, Stage, Step};
 use tokio::sync::{mpsc, oneshot};
 use tracing::{Instrument as _, Span};
 
@@ -22,7 +22,7 @@ use super::observation::{
 };
 use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
-use super::writer::{PLANS, Writer};
+use super::writer::{CHANGE_LISTS, Writer};
 
 /// How long a batch accepts late requests.
 const JOINING: Duration = Duration::from_secs(20);
@@ -34,31 +34,31 @@ const LINGERING: Duration = Duration::from_millis(100);
 struct BatchPart {
     /// Kept if a reconciliation needs the expected state.
     state: Option<Arc<VhostState>>,
-    plans: Vec<BegunPlan>,
+    change_lists: Vec<BegunChanges>,
 }
 
 impl BatchPart {
     /// Adds a part. A read of the whole vhost replaces the earlier reads to save memory: a large vhost takes megabytes.
     fn add_to(mut self, parts: &mut Vec<Self>) {
         if self.state.as_ref().is_some_and(|state| state.only.is_none()) {
-            self.plans.extend(parts.drain(..).flat_map(|part| part.plans));
+            self.change_lists.extend(parts.drain(..).flat_map(|part| part.change_lists));
         }
         parts.push(self);
     }
 }
 
 /// A change list whose policies are written.
-struct BegunPlan {
-    written: Plan,
-    rest: Plan,
+struct BegunChanges {
+    written: ChangeList,
+    rest: ChangeList,
     /// Whether the reconciliation needs the expected state.
     is_declared: bool,
     reply: oneshot::Sender<WriteResult>,
 }
 
 /// The remaining steps of a change list, and the expected state after them.
-struct PlanRest {
-    plan: Plan,
+struct RemainingChanges {
+    change_list: ChangeList,
     expected: Option<Arc<VhostState>>,
     reply: oneshot::Sender<WriteResult>,
 }
@@ -134,9 +134,9 @@ impl VhostWorker {
             request.answer(state.clone(), (&self.management, &self.key.vhost), sender.clone());
         }
         drop(sender);
-        let plans = self.collect(open, decisions, &state).await;
-        let state = plans.iter().any(|plan| plan.is_declared).then_some(state);
-        (!plans.is_empty()).then_some(BatchPart { state, plans })
+        let change_lists = self.collect(open, decisions, &state).await;
+        let state = change_lists.iter().any(|change_list| change_list.is_declared).then_some(state);
+        (!change_lists.is_empty()).then_some(BatchPart { state, change_lists })
     }
 
     /// Handles the reconciliations' decisions until all `open` reconciliations have released their write permit.
@@ -145,7 +145,7 @@ impl VhostWorker {
         mut open: usize,
         mut decisions: mpsc::UnboundedReceiver<ReaderAnswer>,
         state: &VhostState,
-    ) -> Vec<BegunPlan> {
+    ) -> Vec<BegunChanges> {
         let writer = Arc::new(self.writer());
         let mut proofs: Vec<ProofRequest> = Vec::new();
         let mut writing = FuturesUnordered::new();
@@ -159,8 +159,8 @@ impl VhostWorker {
             }
             let decision = tokio::select! {
                 decision = decisions.recv(), if open > 0 => decision.unwrap_or(ReaderAnswer::Done),
-                Some(plan) = writing.next(), if !writing.is_empty() => {
-                    begun.extend(plan);
+                Some(change_list) = writing.next(), if !writing.is_empty() => {
+                    begun.extend(change_list);
                     continue;
                 }
             };
@@ -231,7 +231,8 @@ impl VhostWorker {
         parts: &[BatchPart],
         requests: &mut mpsc::Receiver<ObserveRequest>,
     ) -> Vec<ObserveRequest> {
-        let deletes_only = parts.iter().flat_map(|part| &part.plans).all(|plan| !plan.is_declared);
+        let deletes_only =
+            parts.iter().flat_map(|part| &part.change_lists).all(|change_list| !change_list.is_declared);
         if !deletes_only {
             return drain(requests);
         }
@@ -265,7 +266,7 @@ impl VhostWorker {
     }
 
     /// Writes the remaining steps of all change lists, except the policy removals, which it returns.
-    async fn write_rests(&mut self, parts: Vec<BatchPart>, batch: &Batch) -> Vec<PlanRest> {
+    async fn write_rests(&mut self, parts: Vec<BatchPart>, batch: &Batch) -> Vec<RemainingChanges> {
         let rests: Vec<_> = parts.into_iter().flat_map(BatchPart::into_rests).collect();
         // A later read has failed: another broker may answer by now.
         if let Some(broker) = batch.broker.as_ref().filter(|_| self.broker.is_none() && !rests.is_empty())
@@ -276,7 +277,7 @@ impl VhostWorker {
         }
         let writer = self.writer();
         let rests: Vec<_> = rests.into_iter().map(|rest| write_all_but_policies(rest, &writer)).collect();
-        let mut written = futures::stream::iter(rests).buffer_unordered(PLANS);
+        let mut written = futures::stream::iter(rests).buffer_unordered(CHANGE_LISTS);
         let mut removals = Vec::new();
         while let Some(rest) = written.next().await {
             removals.extend(rest);
@@ -285,32 +286,33 @@ impl VhostWorker {
         removals
     }
 
-    async fn remove_policies(&self, removals: Vec<PlanRest>) {
+    async fn remove_policies(&self, removals: Vec<RemainingChanges>) {
         let writer = self.writer();
         let removals: Vec<_> = removals.into_iter().map(|rest| write_rest(rest, &writer)).collect();
-        futures::stream::iter(removals).buffer_unordered(PLANS).collect::<()>().await;
+        futures::stream::iter(removals).buffer_unordered(CHANGE_LISTS).collect::<()>().await;
     }
 }
 
 impl BatchPart {
-    fn into_rests(self) -> Vec<PlanRest> {
-        let Self { state, plans } = self;
-        let expected = state.map(|state| Arc::new(expected_state(state, &plans)));
-        let rest = |plan: BegunPlan| PlanRest {
-            plan: plan.rest,
-            expected: expected.clone().filter(|_| plan.is_declared),
-            reply: plan.reply,
+    fn into_rests(self) -> Vec<RemainingChanges> {
+        let Self { state, change_lists } = self;
+        let expected = state.map(|state| Arc::new(expected_state(state, &change_lists)));
+        let rest = |change_list: BegunChanges| RemainingChanges {
+            change_list: change_list.rest,
+            expected: expected.clone().filter(|_| change_list.is_declared),
+            reply: change_list.reply,
         };
-        plans.into_iter().map(rest).collect()
+        change_lists.into_iter().map(rest).collect()
     }
 }
 
 /// The expected state of the vhost after these change lists. Every write is acknowledged, so a new read would cost more
 /// and show the same. The next poll reads the vhost anyway.
-fn expected_state(state: Arc<VhostState>, plans: &[BegunPlan]) -> VhostState {
+fn expected_state(state: Arc<VhostState>, change_lists: &[BegunChanges]) -> VhostState {
     let mut state = Arc::try_unwrap(state).unwrap_or_else(|shared| VhostState::clone(&shared));
-    let plans = plans.iter().flat_map(|plan| [&plan.written, &plan.rest]);
-    let steps: Vec<&Step> = plans.flat_map(|plan| &plan.steps).map(|planned| &planned.step).collect();
+    let change_lists = change_lists.iter().flat_map(|change_list| [&change_list.written, &change_list.rest]);
+    let steps: Vec<&Step> =
+        change_lists.flat_map(|change_list| &change_list.steps).map(|planned| &planned.step).collect();
     state.observed.advance(steps);
     let observed = &state.observed;
     state.policies = PolicyIndex::of(observed);
@@ -320,12 +322,12 @@ fn expected_state(state: Arc<VhostState>, plans: &[BegunPlan]) -> VhostState {
 }
 
 /// Writes the steps of a change list up to its policies. A change list that fails is answered at once.
-async fn write_policies(request: WriteRequest, writer: Arc<Writer>) -> Option<BegunPlan> {
-    let WriteRequest { plan, known, reply, .. } = request;
-    let (policies, rest) = plan.split_after(Stage::Policy);
+async fn write_policies(request: WriteRequest, writer: Arc<Writer>) -> Option<BegunChanges> {
+    let WriteRequest { change_list, known, reply, .. } = request;
+    let (policies, rest) = change_list.split_after(Stage::Policy);
     let written = policies.clone();
     match writer.run(policies).await {
-        Ok(()) => Some(BegunPlan { written, rest, is_declared: known.is_some(), reply }),
+        Ok(()) => Some(BegunChanges { written, rest, is_declared: known.is_some(), reply }),
         Err(error) => {
             // A reconciliation that was cancelled does not wait any more.
             let _ = reply.send(Err(error));
@@ -334,19 +336,19 @@ async fn write_policies(request: WriteRequest, writer: Arc<Writer>) -> Option<Be
     }
 }
 
-async fn write_all_but_policies(rest: PlanRest, writer: &Writer) -> Option<PlanRest> {
-    let PlanRest { plan, expected, reply } = rest;
-    let (plan, policies) = plan.split_after(Stage::RemoveExchange);
-    let written = writer.run(plan).await;
+async fn write_all_but_policies(rest: RemainingChanges, writer: &Writer) -> Option<RemainingChanges> {
+    let RemainingChanges { change_list, expected, reply } = rest;
+    let (change_list, policies) = change_list.split_after(Stage::RemoveExchange);
+    let written = writer.run(change_list).await;
     if written.is_ok() && !policies.steps.is_empty() {
-        return Some(PlanRest { plan: policies, expected, reply });
+        return Some(RemainingChanges { change_list: policies, expected, reply });
     }
     let _ = reply.send(written.map(|()| expected));
     None
 }
 
-async fn write_rest(rest: PlanRest, writer: &Writer) {
-    let written = writer.run(rest.plan).await;
+async fn write_rest(rest: RemainingChanges, writer: &Writer) {
+    let written = writer.run(rest.change_list).await;
     let _ = rest.reply.send(written.map(|()| rest.expected));
 }
 

@@ -34,13 +34,16 @@ use std::time::Duration;
 pub(crate) use observation::{EmptinessProof, Observation, ObserveRequest, OwnObjects, VhostReader};
 use parking_lot::Mutex;
 pub(crate) use queue_activity::{QueueActivity, ReportedProblems, WatchedQueues};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::{Endpoint, Management, WriteSupervision};
 use redrive_topology::ownership::ExistingPipelines;
 pub(crate) use state::VhostState;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
-pub(crate) use writer::write_plan;
+pub(crate) use writer::write_changes;
 
 use self::gathering::Arrivals;
 use self::worker::VhostWorker;
@@ -48,9 +51,6 @@ use super::broker_budget::BrokerBudget;
 use super::broker_events::BrokerEvents;
 use super::claims::QueueClaims;
 use super::pipeline_name::PipelineName;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::{Endpoint, Management, WriteSupervision};
 
 /// The maximum number of requests in one batch.
 const BATCH: usize = 2_048;

@@ -5,13 +5,12 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use redrive_topology::plan::{Blocked, BlockedBy, Move};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::moving::{MoveError, move_all};
+use redrive_brokers::rabbitmq::{Endpoint, moving};
+use redrive_topology::change_list::{Blocked, BlockedBy, Move};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::rabbitmq::moving::{MoveError, move_all};
-use crate::brokers::rabbitmq::{Endpoint, moving};
 
 /// The maximum number of concurrent moves of one vhost worker.
 const AT_ONCE: usize = 4;
@@ -175,8 +174,9 @@ impl Moves {
 
 #[cfg(test)]
 mod tests {
+    use redrive_brokers::interface::{BrokerError, ReplyCode};
+
     use super::*;
-    use crate::brokers::interface::{BrokerError, ReplyCode};
 
     fn refused() -> MoveError {
         let code = Some(ReplyCode::Amqp(541));

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use redrive_brokers::rabbitmq::{Management, ObjectNames};
+use redrive_topology::change_list::{ChangeList, Move};
 use redrive_topology::changes::PipelineObjects;
 use redrive_topology::observed::BrokerFacts;
 use redrive_topology::ownership::QueueClaim;
-use redrive_topology::plan::{Move, Plan};
 use tokio::sync::{mpsc, oneshot};
 use tracing::Span;
 
@@ -14,7 +15,6 @@ use super::VhostError;
 use super::moves::MoveReport;
 use super::proof::Emptiness;
 use super::state::VhostState;
-use crate::brokers::rabbitmq::{Management, ObjectNames};
 use crate::controller::pipeline_name::PipelineName;
 
 /// Returns the names of the objects that are enough to declare a pipeline on a broker with these capabilities.
@@ -91,23 +91,23 @@ impl Observation {
     /// acknowledged writes.
     pub(crate) async fn declare(
         self,
-        plan: Plan,
+        change_list: ChangeList,
         known: PipelineObjects,
     ) -> Result<Arc<VhostState>, VhostError> {
-        self.write(plan, Some(known)).await?.ok_or(VhostError::Stopped)
+        self.write(change_list, Some(known)).await?.ok_or(VhostError::Stopped)
     }
 
     /// Writes a change list that only removes.
-    pub(crate) async fn delete(self, plan: Plan) -> Result<(), VhostError> {
-        self.write(plan, None).await.map(|_| ())
+    pub(crate) async fn delete(self, change_list: ChangeList) -> Result<(), VhostError> {
+        self.write(change_list, None).await.map(|_| ())
     }
 
-    async fn write(self, mut plan: Plan, known: Option<PipelineObjects>) -> WriteResult {
+    async fn write(self, mut change_list: ChangeList, known: Option<PipelineObjects>) -> WriteResult {
         let Self { state, turn } = self;
-        plan.unused_policies = plan.find_unused_policies(&state.observed);
+        change_list.unused_policies = change_list.find_unused_policies(&state.observed);
         drop(state);
         let (reply, answer) = oneshot::channel();
-        turn.write(plan, known, reply);
+        turn.write(change_list, known, reply);
         answer.await.unwrap_or(Err(VhostError::Stopped))
     }
 }
@@ -118,7 +118,7 @@ pub(super) type WriteResult = Result<Option<Arc<VhostState>>, VhostError>;
 /// A change list that a reconciliation submits.
 pub(super) struct WriteRequest {
     pub(super) uid: String,
-    pub(super) plan: Plan,
+    pub(super) change_list: ChangeList,
     /// The pipeline's objects after the write; `None` if the expected state is not needed.
     pub(super) known: Option<PipelineObjects>,
     pub(super) reply: oneshot::Sender<WriteResult>,
@@ -166,9 +166,14 @@ impl WritePermit {
         }
     }
 
-    fn write(mut self, plan: Plan, known: Option<PipelineObjects>, reply: oneshot::Sender<WriteResult>) {
+    fn write(
+        mut self,
+        change_list: ChangeList,
+        known: Option<PipelineObjects>,
+        reply: oneshot::Sender<WriteResult>,
+    ) {
         let uid = std::mem::take(&mut self.uid);
-        self.send(ReaderAnswer::Write(WriteRequest { uid, plan, known, reply }));
+        self.send(ReaderAnswer::Write(WriteRequest { uid, change_list, known, reply }));
         self.decisions = None;
     }
 }

@@ -1,9 +1,10 @@
 //! A poll reads the vhost and selects the pipelines to reconcile: those that are not at rest, those whose queue counts
 //! have changed, and all pipelines if anything else has changed.
 
+use redrive_brokers::interface::BrokerError;
+
 use super::polled::{PolledRead, PolledVhost};
 use super::worker::VhostWorker;
-use crate::brokers::interface::BrokerError;
 use crate::controller::pipeline_name::PipelineName;
 
 /// The number of queues with changed counts above which reconciling all pipelines is just as fast.

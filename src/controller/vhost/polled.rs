@@ -5,9 +5,10 @@ use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
 use std::time::{Duration, Instant};
 
+use redrive_brokers::interface::BrokerError;
+
 use super::observation::ObserveRequest;
 use super::state::VhostState;
-use crate::brokers::interface::BrokerError;
 
 /// The time for which triggered pipelines reuse a poll's result. A pipeline may be late, for example because its Secret
 /// could not be read before.

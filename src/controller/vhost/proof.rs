@@ -7,13 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::management::IN_FLIGHT;
+use redrive_brokers::rabbitmq::{Endpoint, amqp};
 use redrive_topology::observed::Observed;
 
 use super::state::VhostState;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::management::IN_FLIGHT;
-use crate::brokers::rabbitmq::{Endpoint, amqp};
 
 /// After this time a first check no longer counts towards a second one: the queue
 /// may have been in use in between.

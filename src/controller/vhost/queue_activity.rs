@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use redrive_topology::consumers::{ConsumerHistory, ConsumerMistake};
+use redrive_topology::consumers::{ConsumerMistake, ConsumerSamples};
 use redrive_topology::queue_troubles::{ConsumerChecks, HeldDeadLetters, QueueFindings, UnavailableQueues};
 
 /// The queues of a pipeline whose activity is watched.
@@ -75,7 +75,7 @@ pub(super) struct ActivityWatch {
     pub(super) unavailable: UnavailableQueues,
     pub(super) consumers: ConsumerChecks,
     /// What the consumers of work queues do with their messages.
-    pub(super) consumer_history: ConsumerHistory,
+    pub(super) consumer_history: ConsumerSamples,
     /// Queues that delay requeued messages, which the counts do not distinguish from pending dead letters.
     pub(super) delaying: BTreeSet<String>,
     pub(super) current: Arc<QueueActivity>,
@@ -90,7 +90,7 @@ impl Default for ActivityWatch {
             waiting: HeldDeadLetters::default(),
             unavailable: UnavailableQueues::default(),
             consumers: ConsumerChecks::default(),
-            consumer_history: ConsumerHistory::default(),
+            consumer_history: ConsumerSamples::default(),
             delaying: BTreeSet::new(),
             current: Arc::default(),
             is_new: true,

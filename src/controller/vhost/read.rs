@@ -8,6 +8,8 @@
 
 use std::time::{Duration, Instant};
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::{EarlierTotals, ObjectNames};
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::observed::{BrokerFacts, Observed};
 
@@ -15,8 +17,6 @@ use super::observation::ObserveRequest;
 use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
 use super::{SharedByWorkers, VhostError};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::{EarlierTotals, ObjectNames};
 
 /// The maximum number of pipelines whose objects are read one by one. One pipeline takes the broker about a quarter of
 /// the time of its whole vhost, whatever the size.

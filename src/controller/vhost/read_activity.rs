@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq;
 use redrive_topology::consumers::{QueueCounts, WorkQueue};
 use redrive_topology::observed::Observed;
 use redrive_topology::queue_troubles::QueueFindings;
 
 use super::queue_activity::{QueueActivity, WatchedQueues};
 use super::worker::VhostWorker;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq;
 
 /// The maximum number of work queues whose consumers are read individually in one check.
 const MOST_SUSPECTS: usize = 16;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use redrive_brokers::rabbitmq::ObjectNames;
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::ownership::ExistingPipelines;
 
 use super::queue_activity::QueueActivity;
-use crate::brokers::rabbitmq::ObjectNames;
 use crate::controller::broker_events::ChangeFeed;
 
 /// The objects and the activity of a vhost.

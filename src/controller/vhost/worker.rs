@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::OptionFuture;
+use redrive_brokers::rabbitmq::{EarlierTotals, Endpoint, Management};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
@@ -15,7 +16,6 @@ use super::proof::Proofs;
 use super::queue_activity::ActivityWatch;
 use super::state::KnownBroker;
 use super::{SharedByWorkers, VhostWorkerContext, WorkerKey};
-use crate::brokers::rabbitmq::{EarlierTotals, Endpoint, Management};
 use crate::controller::backoff::jittered;
 use crate::controller::broker_budget::BrokerBudget;
 use crate::controller::broker_events::{ChangeFeed, ChangedPipelines};

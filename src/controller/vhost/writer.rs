@@ -5,24 +5,24 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use parking_lot::Mutex;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::management::IN_FLIGHT;
+use redrive_brokers::rabbitmq::{Declared, Endpoint, Management, TopologyClient};
+use redrive_topology::change_list::{ChangeList, Step};
 use redrive_topology::changes::BrokerChange;
 use redrive_topology::model::{Binding, Destination, Exchange, ObjectKey, Queue, QueueType};
 use redrive_topology::names::OWNER_EXCHANGE;
 use redrive_topology::observed::{BrokerFacts, Observed};
-use redrive_topology::plan::{Plan, Step};
 use tokio::sync::{OnceCell, Semaphore};
 
 use super::VhostError;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::management::IN_FLIGHT;
-use crate::brokers::rabbitmq::{Declared, Endpoint, Management, TopologyClient};
 use crate::controller::broker_events::{BrokerEvents, ChangeFeed};
 
 /// The maximum number of concurrent change lists, and of their concurrent steps. It is enough to saturate the
 /// management client, which limits the calls.
-pub(super) const PLANS: usize = 2 * IN_FLIGHT;
-const STEPS: usize = PLANS;
+pub(super) const CHANGE_LISTS: usize = 2 * IN_FLIGHT;
+const STEPS: usize = CHANGE_LISTS;
 
 /// The result of a declaration.
 type Declaration = Result<Declared, VhostError>;
@@ -96,21 +96,24 @@ impl Writer {
     ///
     /// The exception is a queue limit: unused queues and exchanges are still deleted, or there would never be room. No
     /// route led to them when the change list was made, so their deletion depends on no other step.
-    pub(super) async fn run(&self, mut plan: Plan) -> Result<(), VhostError> {
-        plan.sort();
-        let result = self.run_stages(&plan).await;
+    pub(super) async fn run(&self, mut change_list: ChangeList) -> Result<(), VhostError> {
+        change_list.sort();
+        let result = self.run_stages(&change_list).await;
         if matches!(result, Err(VhostError::Broker(BrokerError::QuotaExceeded { .. }))) {
-            plan.steps.retain(|planned| planned.step.deleted().is_some());
-            self.run_stages(&plan).await?;
+            change_list.steps.retain(|planned| planned.step.deleted().is_some());
+            self.run_stages(&change_list).await?;
         }
         result
     }
 
-    async fn run_stages(&self, plan: &Plan) -> Result<(), VhostError> {
-        let together = plan.steps.chunk_by(|a, b| (a.stage, a.step.rank()) == (b.stage, b.step.rank()));
+    async fn run_stages(&self, change_list: &ChangeList) -> Result<(), VhostError> {
+        let together =
+            change_list.steps.chunk_by(|a, b| (a.stage, a.step.rank()) == (b.stage, b.step.rank()));
         for steps in together {
-            let calls: Vec<_> =
-                steps.iter().map(|planned| self.step_in_turn(&planned.step, &plan.unused_policies)).collect();
+            let calls: Vec<_> = steps
+                .iter()
+                .map(|planned| self.step_in_turn(&planned.step, &change_list.unused_policies))
+                .collect();
             let mut results = futures::stream::iter(calls).buffer_unordered(IN_FLIGHT);
             let mut failed = None;
             // A write that is under way is not dropped: its result would be unknown.
@@ -260,20 +263,20 @@ impl Writer {
 
 /// Writes a change list for a CLI command, without a vhost worker. Every address is allowed, because the user has
 /// supplied it.
-pub(crate) async fn write_plan(
+pub(crate) async fn write_changes(
     endpoint: &Endpoint,
     vhost: &str,
-    mut plan: Plan,
+    mut change_list: ChangeList,
     observed: &Observed,
 ) -> Result<(), VhostError> {
-    plan.unused_policies = plan.find_unused_policies(observed);
+    change_list.unused_policies = change_list.find_unused_policies(observed);
     let guard = AddressGuard::new(true, []);
     let management = Management::new(endpoint, guard.clone()).map_err(VhostError::Broker)?;
     let changes = BrokerEvents::default().change_feed("", vhost);
     let facts = management.overview().await?.facts;
     let writer =
         Writer::new(management, Arc::new(endpoint.clone()), guard, vhost.to_owned(), changes, Some(&facts));
-    let written = writer.run(plan).await;
+    let written = writer.run(change_list).await;
     writer.close().await;
     written
 }

@@ -2,11 +2,11 @@
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::kafka_options::KafkaOptions;
+use redrive_resources::RetryPipelineSpec;
 
 use super::{InvalidConnection, SecretValues, is_broker_credentials, values_of};
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::kafka_options::KafkaOptions;
-use crate::resources::RetryPipelineSpec;
 
 /// The key that names the Secret with the CA of the brokers. Only its `ca.crt` is read, so it needs no mark.
 pub(super) const CA_REFERENCE_KEY: &str = "caSecret";

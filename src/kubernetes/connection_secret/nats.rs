@@ -2,10 +2,10 @@
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::nats_url::NatsUrl;
 
 use super::{InvalidConnection, SecretValues, is_broker_credentials, values_of};
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::nats_url::NatsUrl;
 
 /// The only keys that are taken from the second Secret.
 const LOGIN_KEYS: [&str; 7] = ["creds", "nkey", "token", "username", "password", "tls.crt", "tls.key"];

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use redrive_brokers::rabbitmq::EndpointError;
+use redrive_resources::conditions::PipelineReason;
+
 use super::facts::ClusterName;
-use crate::brokers::rabbitmq::EndpointError;
-use crate::resources::conditions::PipelineReason;
 
 /// Why the broker of a RabbitmqCluster can't be resolved.
 #[derive(Debug, thiserror::Error)]

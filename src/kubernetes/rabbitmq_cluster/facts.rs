@@ -6,9 +6,10 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use redrive_resources::annotations::{
+    AMQP_URI, GRANTS, OPERATOR_CONNECTION_URI, TOPOLOGY_ALLOWED_NAMESPACES,
+};
 use serde::Deserialize;
-
-use crate::resources::annotations::{AMQP_URI, GRANTS, OPERATOR_CONNECTION_URI, TOPOLOGY_ALLOWED_NAMESPACES};
 
 /// The resource of the cluster operator.
 pub(crate) fn resource() -> ApiResource {

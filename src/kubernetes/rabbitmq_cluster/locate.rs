@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, EndpointError};
+
 use super::error::{ClusterError, Role};
 use super::facts::{ClusterFacts, Reference};
-use crate::brokers::rabbitmq::connection::EndpointParts;
-use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 /// The data of a Secret.
 pub(crate) type SecretData = BTreeMap<String, Vec<u8>>;

@@ -22,10 +22,9 @@ use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use locate::{ClusterData, ClusterReferences, SecretData};
 use parking_lot::Mutex;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_resources::{Broker, RetryPipeline};
 pub(crate) use rights::{check_names, check_namespace};
-
-use crate::brokers::rabbitmq::Endpoint;
-use crate::resources::{Broker, RetryPipeline};
 
 /// The cluster that a pipeline refers to, if it refers to one.
 pub(crate) fn resource_of(object: &RetryPipeline) -> Option<ClusterName> {

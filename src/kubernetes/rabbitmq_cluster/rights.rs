@@ -4,11 +4,11 @@
 //! namespace other than the cluster's must be in the list of allowed namespaces, and needs a grant for
 //! every name that it uses.
 
+use redrive_resources::annotations::{GRANTS, TOPOLOGY_ALLOWED_NAMESPACES};
 use redrive_topology::rights::{Grants, Missing, UsedName, lists_namespace};
 
 use super::error::ClusterError;
 use super::facts::ClusterFacts;
-use crate::resources::annotations::{GRANTS, TOPOLOGY_ALLOWED_NAMESPACES};
 
 /// The maximum number of names that a message lists.
 const NAMED: usize = 4;

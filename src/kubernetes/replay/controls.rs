@@ -1,16 +1,15 @@
 //! The controls of a running worker, from live edits of the replay and from what its pipeline allows. Pure.
 
 use kube::ResourceExt;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_replay::settings::{ReplayControls, RunGuard, RunPace};
-
-use crate::replay_worker::store::{Directive, RequestedEnd};
-use crate::resources::annotations::TEST_NOW;
-use crate::resources::conditions::{PipelineCondition, PipelineReason, ReplayReason, cut};
-use crate::resources::field_phrase::FieldPhrase;
-use crate::resources::{
+use redrive_resources::annotations::TEST_NOW;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason, ReplayReason, cut};
+use redrive_resources::field_phrase::FieldPhrase;
+use redrive_resources::{
     AuditLevel, Broker, DlqReplay, DlqReplaySpec, MAX_PLAN_VALUE, ReplayPolicy, ReplayTo, RetryPipeline,
 };
+use redrive_worker::store::{Directive, RequestedEnd};
 
 /// Whether an edit asks for the test messages: a user has resumed the replay, or set the annotation.
 pub(super) fn requests_test(before: &DlqReplay, after: &DlqReplay) -> bool {
@@ -305,7 +304,7 @@ mod tests {
         assert_eq!(end(None, Some(&free)), ReplayReason::Cancelled);
         assert_eq!(end(Some(&plain), None), ReplayReason::Stopped);
         let mut deleted = plain.clone();
-        deleted.metadata.deletion_timestamp = Some(crate::resources::conditions::now());
+        deleted.metadata.deletion_timestamp = Some(redrive_resources::conditions::now());
         assert_eq!(end(Some(&deleted), Some(&free)), ReplayReason::Cancelled);
     }
 

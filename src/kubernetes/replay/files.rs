@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::Path;
 
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::rabbitmq::{Credentials, Endpoint};
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::rabbitmq::{Credentials, Endpoint};
 
 /// A whole connection to Kafka, whose settings have no fixed list of names.
 const KAFKA_KEY: &str = "kafka.json";
@@ -117,11 +117,11 @@ fn parse(files: &BTreeMap<String, Vec<u8>>) -> Result<BrokerEndpoint, Box<dyn Er
         #[cfg(feature = "kafka")]
         (Some(file), _) => kafka::decode(file),
         #[cfg(not(feature = "kafka"))]
-        (Some(_), _) => Err(crate::brokers::endpoint::NO_KAFKA.into()),
+        (Some(_), _) => Err(redrive_brokers::endpoint::NO_KAFKA.into()),
         #[cfg(feature = "sqs")]
         (None, Some(file)) => sqs::decode(file),
         #[cfg(not(feature = "sqs"))]
-        (None, Some(_)) => Err(crate::brokers::endpoint::SqsEndpointError::NoClient.into()),
+        (None, Some(_)) => Err(redrive_brokers::endpoint::SqsEndpointError::NoClient.into()),
     }
 }
 

@@ -4,8 +4,7 @@
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
-
-use crate::resources::{DlqReplay, ReplayProgress};
+use redrive_resources::{DlqReplay, ReplayProgress};
 
 /// The longest time between two writes of a worker, unless its replay is suspended.
 pub(super) const INTERVAL: Duration = Duration::from_secs(20);
@@ -41,11 +40,11 @@ pub(crate) fn silence(replay: &DlqReplay, now: Timestamp) -> Duration {
 
 #[cfg(test)]
 mod tests {
+    use redrive_resources::Time;
     use rstest::rstest;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::resources::Time;
 
     fn at(second: i64) -> Timestamp {
         Timestamp::from_second(1_800_000_000 + second).unwrap()

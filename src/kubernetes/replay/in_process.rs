@@ -8,14 +8,14 @@ use std::time::Duration;
 use futures::FutureExt;
 use kube::ResourceExt;
 use parking_lot::Mutex;
+use redrive_resources::DlqReplay;
+use redrive_worker::WorkerEnd;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::WorkerState;
 use super::worker::{KubernetesWorkerError, WorkerInput, work};
-use crate::replay_worker::WorkerEnd;
-use crate::resources::DlqReplay;
 
 /// Failures until a run is given up.
 const MAX_FAILURES: u32 = 6;

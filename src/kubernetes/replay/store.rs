@@ -9,6 +9,9 @@ use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
+use redrive_resources::conditions::now;
+use redrive_resources::{DlqReplay, ReplayProgress, RetryPipeline};
+use redrive_worker::store::{Directive, ReplayStore, StoreError};
 use serde_json::json;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
@@ -17,9 +20,6 @@ use super::controls::{directive, ends_rollout, has_open_test_request, requests_t
 use super::follow::follow;
 use super::heartbeat;
 use crate::kubernetes::refusal::describe;
-use crate::replay_worker::store::{Directive, ReplayStore, StoreError};
-use crate::resources::conditions::now;
-use crate::resources::{DlqReplay, ReplayProgress, RetryPipeline};
 
 /// The field manager of a worker.
 const MANAGER: &str = "redrive-worker";

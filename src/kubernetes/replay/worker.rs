@@ -5,25 +5,24 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::{Api, Client, ResourceExt};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::audit_address::AuditAddress;
+use redrive_brokers::endpoint::BrokerEndpoint;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReadResources;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{
+    AuditLevel, DlqReplay, InvalidRun, ProgressOutcome, ReplayOperation, RetryMode, RetryPipeline,
+};
+use redrive_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
+use redrive_worker::store::{Directive, RequestedEnd};
+use redrive_worker::{WorkerEnd, WorkerError, WorkerPlan};
 use tokio_util::sync::CancellationToken;
 
 use super::controls::{in_force, is_checked_by_operator};
 use super::store::KubernetesStore;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::audit_address::AuditAddress;
-use crate::brokers::endpoint::BrokerEndpoint;
 use crate::kubernetes::refusal::describe;
-use crate::replay_worker;
-use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
-use crate::replay_worker::store::{Directive, RequestedEnd};
-use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{
-    AuditLevel, DlqReplay, InvalidRun, ProgressOutcome, ReplayOperation, RetryMode, RetryPipeline,
-};
 
 /// The maximum number of reads while the worker waits for the operator to check an edit of the pipeline.
 const READ_ATTEMPTS: usize = 5;
@@ -86,14 +85,14 @@ pub(crate) async fn work(
     let end = match (plan, store.first_directive()) {
         (Ok((plan, trail)), _) => {
             return tokio::select! {
-                end = replay_worker::work(plan, store.clone(), trail, &stop) => Ok(end?),
+                end = redrive_worker::work(plan, store.clone(), trail, &stop) => Ok(end?),
                 never = store.send_heartbeats() => never,
             };
         }
         (Err(_), Directive::End(end)) => end,
         (Err(error), _) => RequestedEnd { reason: ReplayReason::Failed, why: error.to_string() },
     };
-    Ok(replay_worker::end_without_run(store, &end, &stop).await?)
+    Ok(redrive_worker::end_without_run(store, &end, &stop).await?)
 }
 
 impl WorkerInput {

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::ServiceAccount;
 use k8s_openapi::api::rbac::v1::{ClusterRoleBinding, RoleBinding};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client};
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::{Value, json};
 
 use crate::support::world::World;

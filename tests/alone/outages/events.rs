@@ -1,6 +1,6 @@
 //! The plugin `rabbitmq_event_exchange` is disabled while in use, and enabled again.
 
-use redrive::resources::{DetectionMode, RetryPipeline};
+use redrive_resources::{DetectionMode, RetryPipeline};
 use rstest::rstest;
 use serde_json::json;
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use redrive::resources::CleanupStage;
+use redrive_resources::CleanupStage;
 use redrive_testkit::full::full;
 use serde_json::json;
 

@@ -3,7 +3,7 @@
 //! The replay connects to the nodes round-robin, as through a Service. A killed node may therefore hold the consuming
 //! connection, the publishing connection or neither, and may or may not be the queues' leader.
 
-use redrive::resources::ReplayProgress;
+use redrive_resources::ReplayProgress;
 use redrive_testkit::full::{full, long, size};
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! The third node of a RabbitMQ cluster dies at a chosen moment of a replay, whose connections lead to the first.
 
 use futures::StreamExt;
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::{Value, json};
 
 use crate::outages::parts::alone;

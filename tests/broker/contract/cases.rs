@@ -3,8 +3,8 @@
 use lapin::options::{BasicGetOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Confirmation};
-use redrive::brokers::interface::{BrokerError, ReplyCode};
-use redrive::brokers::rabbitmq::{Declared, Removed};
+use redrive_brokers::interface::{BrokerError, ReplyCode};
+use redrive_brokers::rabbitmq::{Declared, Removed};
 use redrive_topology::model::{ApplyTo, Args, Exchange, Queue, QueueType};
 use redrive_topology::validate::MAX_TTL;
 use rstest::rstest;

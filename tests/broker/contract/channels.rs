@@ -1,9 +1,9 @@
 //! Counts report only missing queues as missing, even after a connection has begun to reuse its channel ids.
 
 use lapin::{Connection, ConnectionProperties};
-use redrive::brokers::interface::BrokerError;
-use redrive::brokers::rabbitmq::amqp;
-use redrive::brokers::rabbitmq::replay::lock;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::amqp;
+use redrive_brokers::rabbitmq::replay::lock;
 use redrive_testkit::tls_listener::evaluate;
 use redrive_topology::model::QueueType;
 

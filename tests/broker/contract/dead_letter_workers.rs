@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use redrive::brokers::interface::BrokerError;
+use redrive_brokers::interface::BrokerError;
 use redrive_testkit::tls_listener::evaluate;
 use redrive_topology::model::{Queue, QueueType};
 use rstest::rstest;

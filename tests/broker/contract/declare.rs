@@ -1,9 +1,9 @@
 //! The broker's responses to declarations, bindings and deletions.
 
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::interface::{BrokerError, ReplyCode};
-use redrive::brokers::rabbitmq::{BrokerMeter, Declared, Management, Removed, WriteSupervision};
-use redrive::ops::term::Term;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::{BrokerError, ReplyCode};
+use redrive_brokers::rabbitmq::{BrokerMeter, Declared, Management, Removed, WriteSupervision};
+use redrive_brokers::term::Term;
 use redrive_topology::model::{Arg, Binding, Destination, Exchange, Queue, QueueType};
 use rstest::rstest;
 use serde_json::json;

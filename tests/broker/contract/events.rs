@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use redrive::brokers::interface::BrokerError;
-use redrive::brokers::rabbitmq::events::{EventConsumer, EventsError, KEPT};
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::events::{EventConsumer, EventsError, KEPT};
 use redrive_topology::changes::{BrokerChange, BrokerEvent};
 use redrive_topology::model::{ApplyTo, Args, Binding, Destination, QueueType};
 use rstest::rstest;
@@ -258,7 +258,7 @@ mod alone {
             })
             .await;
             let kept = queue_of(&v, &user).await.unwrap();
-            let under_way = u64::from(redrive::brokers::rabbitmq::events::PREFETCH);
+            let under_way = u64::from(redrive_brokers::rabbitmq::events::PREFETCH);
             assert!(kept["messages"].as_u64().unwrap() <= u64::from(KEPT) + under_way, "{kept}");
             let (mut told, mut complete) = (0, true);
             while complete {

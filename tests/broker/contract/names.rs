@@ -1,7 +1,7 @@
 //! Names and routing keys that need encoding.
 
-use redrive::brokers::interface::{BrokerError, ReplyCode};
-use redrive::brokers::rabbitmq::{Declared, Removed};
+use redrive_brokers::interface::{BrokerError, ReplyCode};
+use redrive_brokers::rabbitmq::{Declared, Removed};
 use redrive_topology::model::{Args, Binding, Destination, Queue, QueueType};
 use rstest::rstest;
 

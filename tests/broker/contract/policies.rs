@@ -1,7 +1,7 @@
 //! The effects of policies, and which policies the broker accepts.
 
-use redrive::brokers::interface::{BrokerError, ReplyCode};
-use redrive::brokers::rabbitmq::Declared;
+use redrive_brokers::interface::{BrokerError, ReplyCode};
+use redrive_brokers::rabbitmq::Declared;
 use redrive_topology::model::{ApplyTo, Arg, Policy, Queue, QueueType};
 use redrive_topology::names::exact_pattern;
 use rstest::rstest;

@@ -4,8 +4,8 @@ use std::future::Future;
 use std::panic::AssertUnwindSafe;
 
 use futures::FutureExt;
-use redrive::brokers::interface::BrokerError;
-use redrive::brokers::rabbitmq::{Management, amqp};
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::{Management, amqp};
 use redrive_topology::model::{ApplyTo, Args, Exchange, Policy, Queue, QueueType};
 use rstest::rstest;
 use serde_json::json;

@@ -1,6 +1,6 @@
 //! The snapshot of a vhost: its content, how current it is, and which fields have message counts.
 
-use redrive::brokers::interface::BrokerError;
+use redrive_brokers::interface::BrokerError;
 use redrive_topology::model::{ApplyTo, Arg, Destination, QueueType};
 use rstest::rstest;
 

@@ -2,9 +2,9 @@
 
 use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
-use redrive::brokers::interface::BrokerError;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, Management, amqp};
 use redrive_testkit::authority::Authority;
 use redrive_testkit::tls_listener::{Listener, Protocol, Shows};
 use rstest::rstest;

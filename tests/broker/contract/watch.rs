@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
-use redrive::brokers::rabbitmq::Management;
+use redrive_brokers::rabbitmq::Management;
 use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 use serde_json::json;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use redrive::brokers::rabbitmq::amqp;
+use redrive_brokers::rabbitmq::amqp;
 use redrive_testkit::full::{long, size};
 
 use crate::messages::lab::{Act, Audit, Broker, Consumer, Lab, Publisher, Trio, eventually_within, ids};

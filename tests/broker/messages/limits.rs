@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use redrive_topology::change_list::Step;
 use redrive_topology::model::{Arg, Args, Queue, QueueType};
-use redrive_topology::plan::Step;
 use rstest::rstest;
 
 use crate::messages::lab::{
@@ -229,7 +229,7 @@ async fn operator_recovers_from_a_crash_between_a_declaration_and_its_marker(
     lab.want(&wanted).await;
     for _ in 0..100 {
         let mut operator = lab.operator.lock().await;
-        let steps = operator.plan().await.expect("a look");
+        let steps = operator.change_list().await.expect("a look");
         match steps.first() {
             Some(Step::CreateQueue { queue, .. }) => {
                 operator.management.put_queue(&lab.vhost, queue).await.expect("declared");

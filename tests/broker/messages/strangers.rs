@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use futures::StreamExt;
+use redrive_topology::change_list::Step;
 use redrive_topology::desired;
 use redrive_topology::desired::Generations;
 use redrive_topology::model::{Args, Binding, Destination};
-use redrive_topology::plan::Step;
 use rstest::rstest;
 
 use crate::messages::lab::{
@@ -80,9 +80,9 @@ async fn bind_a_spy(version: &str, exchange: String) -> Vec<String> {
         if moves >= 60 { Ok(()) } else { Err(format!("{moves} moves")) }
     })
     .await;
-    let plan = lab.operator.lock().await.plan().await.expect("a look");
-    if plan != [Step::Unbind(binding)] {
-        return vec![format!("{version} {exchange}: the look wants {plan:?}")];
+    let change_list = lab.operator.lock().await.change_list().await.expect("a look");
+    if change_list != [Step::Unbind(binding)] {
+        return vec![format!("{version} {exchange}: the look wants {change_list:?}")];
     }
     lab.converge().await;
     travel(&publisher, 40..60).await;
@@ -172,8 +172,8 @@ async fn foreign_binding_to_the_work_queue_loops_only_until_the_next_reconciliat
     let all = ids(10);
     publisher.send_all("shop", "orders.created", &all).await;
     consumer.sees(100).await;
-    let plan = lab.operator.lock().await.plan().await.expect("a look");
-    assert_eq!(plan, [Step::Unbind(binding)]);
+    let change_list = lab.operator.lock().await.change_list().await.expect("a look");
+    assert_eq!(change_list, [Step::Unbind(binding)]);
     lab.converge().await;
     // The looping messages now reach the DLQ, possibly in several copies. None is lost.
     calm(&lab, &consumer).await;

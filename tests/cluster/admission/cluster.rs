@@ -7,7 +7,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::api::{ApiResource, DynamicObject, PostParams};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client};
-use redrive::resources::crds;
+use redrive_resources::crds;
 use serde_json::{Value, json};
 
 use crate::admission::merged;

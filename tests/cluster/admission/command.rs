@@ -2,8 +2,8 @@
 
 use std::process::{Child, Command, Output, Stdio};
 
-use redrive::resources::ReplayProgress;
-use redrive::resources::annotations::TEST_NOW;
+use redrive_resources::ReplayProgress;
+use redrive_resources::annotations::TEST_NOW;
 use serde_json::{Value, json};
 
 use crate::admission::merged;

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use kube::CustomResourceExt;
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::Value;
 
 use super::cluster::Cluster;

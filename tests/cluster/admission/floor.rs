@@ -1,6 +1,6 @@
 //! A pipeline's `replayPolicy` can't be weaker than its namespace's floor, except for users with the verb `guard`.
 
-use redrive::resources::annotations::REPLAY_FLOOR;
+use redrive_resources::annotations::REPLAY_FLOOR;
 use serde_json::{Value, json};
 
 use crate::admission::people::Person;

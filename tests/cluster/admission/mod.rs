@@ -15,7 +15,7 @@ mod verified;
 mod written;
 
 use cluster::Cluster;
-use redrive::resources::crds;
+use redrive_resources::crds;
 use serde_json::Value;
 
 use crate::manifests::{Case, base, cases, documents, merged, yaml_files};

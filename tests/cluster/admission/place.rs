@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{Namespace, ServiceAccount};
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams, PostParams};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client};
-use redrive::resources::GROUP;
+use redrive_resources::GROUP;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! If replays need approval, enabling or loosening recovery needs the verb `guard`.
 
-use redrive::resources::annotations::REPLAY_FLOOR;
+use redrive_resources::annotations::REPLAY_FLOOR;
 use serde_json::{Value, json};
 
 use crate::admission::place::{Place, pipeline};

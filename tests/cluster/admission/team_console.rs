@@ -62,7 +62,7 @@ impl ConsoleAccount {
             client: redrive::ops::kubernetes::client(config).unwrap(),
             kubeconfig: None,
             namespace: self.place.namespace.clone(),
-            group: redrive::resources::GROUP.to_owned(),
+            group: redrive_resources::GROUP.to_owned(),
         }
     }
 

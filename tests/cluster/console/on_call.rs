@@ -12,7 +12,7 @@ use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::controller::OperatorSettings;
-use redrive::resources::QueueRole;
+use redrive_resources::QueueRole;
 use serde_json::{Value, json};
 
 use super::{Started, browse, console, declare_emails};

@@ -1,7 +1,7 @@
 //! Applications that declare their own queues and handle failures as their framework does: fail, import, inspect,
 //! replay, fail again, replay, succeed.
 
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use rstest::rstest;
 use serde_json::{Value, json};
 

@@ -11,7 +11,7 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use redrive::controller::AuditStream;
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use redrive_testkit::kafka::{Listener, Resource};
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! Recovery on topics.
 
 use kube::api::ListParams;
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use redrive_testkit::kafka::TestRecord;
 use rstest::rstest;
 use serde_json::{Value, json};

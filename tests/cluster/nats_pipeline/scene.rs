@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use redrive_testkit::nats::{Answer, Nats, TestMessage, sorted_bodies};
 use serde_json::{Value, json};
 

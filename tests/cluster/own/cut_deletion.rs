@@ -1,7 +1,7 @@
 //! A client dies while RabbitMQ deletes a quorum queue for it. Only over AMQP does the broker finish the deletion.
 
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::{Management, TopologyClient};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::{Management, TopologyClient};
 use redrive_testkit::tls_listener::evaluate;
 use redrive_topology::model::Destination;
 use reqwest::Method;

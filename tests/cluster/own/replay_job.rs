@@ -329,7 +329,7 @@ async fn frozen_worker_is_replaced_and_its_job_belongs_to_the_service_account() 
 
     let worker = format!("replay-worker.*--uid={}", replay.uid().unwrap());
     assert!(Command::new("pkill").args(["-STOP", "-f", &worker]).status().unwrap().success());
-    let is_silent = |replay: &redrive::resources::DlqReplay| {
+    let is_silent = |replay: &redrive_resources::DlqReplay| {
         text_of(replay, "Succeeded").contains("has stopped reporting")
     };
     world.until_replay("r", "reports the silence", is_silent).await;

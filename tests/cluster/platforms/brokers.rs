@@ -71,7 +71,7 @@ async fn slow_broker_is_polled_less_often_which_status_and_metric_report() {
     world.proxy.rule(move |request| {
         if is_list(&request.path) { Action::Delay(Duration::from_secs(3)) } else { Action::Pass }
     });
-    let stretched = |pipeline: &redrive::resources::RetryPipeline| {
+    let stretched = |pipeline: &redrive_resources::RetryPipeline| {
         pipeline.status.as_ref().unwrap().stretched_poll_interval
     };
     let slow = world.until("orders", "reports a longer interval", |one| stretched(one).is_some()).await;

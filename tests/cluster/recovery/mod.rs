@@ -7,7 +7,7 @@ mod withheld;
 
 use kube::ResourceExt;
 use kube::api::ListParams;
-use redrive::resources::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline};
+use redrive_resources::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline};
 use rstest::rstest;
 use serde_json::{Value, json};
 

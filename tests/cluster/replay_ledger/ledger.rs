@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use redrive::resources::conditions::ReplayReason;
-use redrive::resources::{CauseCount, ReplayPlan, ReplaySummary, StayReason};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{CauseCount, ReplayPlan, ReplaySummary, StayReason};
 
 use super::choices::{AGE_SECONDS, ERRORS, Effect, HEALTHY_TENANT, Operation, Selector};
 use super::queues::{Contents, Letter, PARKING_LOT};

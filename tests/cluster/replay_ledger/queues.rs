@@ -7,9 +7,9 @@ use futures::StreamExt;
 use lapin::options::{BasicConsumeOptions, BasicRejectOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection, Consumer};
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::amqp;
-use redrive::brokers::rabbitmq::replay::lock;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::amqp;
+use redrive_brokers::rabbitmq::replay::lock;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 

@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::resources::{DlqReplay, ReplayPlan, ReplaySummary, RetryPipeline};
+use redrive_resources::{DlqReplay, ReplayPlan, ReplaySummary, RetryPipeline};
 use serde_json::{Value, json};
 
 use super::choices::{

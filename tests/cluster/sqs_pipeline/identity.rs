@@ -1,6 +1,6 @@
 //! A pipeline reaches only the role that trusts its namespace, or the account of its Secret.
 
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use redrive_testkit::sqs::{REGION, Sqs};
 use serde_json::json;
 

@@ -5,7 +5,7 @@ mod replays;
 pub(crate) mod scene;
 
 use redrive::ops::metrics::MetricsFormat;
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use serde_json::json;
 
 use self::scene::{DLQ, QUEUE, SqsScene};

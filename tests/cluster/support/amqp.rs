@@ -14,9 +14,9 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, amqp};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, amqp};
 use tokio::time::timeout;
 
 use super::eventually;

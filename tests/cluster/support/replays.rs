@@ -3,7 +3,7 @@
 use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use redrive::controller::{ReplaySettings, WorkerMode};
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use redrive_testkit::full::long;
 use serde_json::{Value, json};
 
@@ -174,7 +174,7 @@ pub(crate) fn finding_of(replay: &DlqReplay, code: &str) -> String {
     finding["message"].as_str().unwrap().to_owned()
 }
 
-fn part(replay: &DlqReplay, kind: &str, read: impl Fn(&redrive::resources::Condition) -> String) -> String {
+fn part(replay: &DlqReplay, kind: &str, read: impl Fn(&redrive_resources::Condition) -> String) -> String {
     let conditions = replay.status.iter().flat_map(|status| &status.conditions);
     conditions.into_iter().find(|condition| condition.type_ == kind).map(read).unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive::resources::{DetectionMode, RetryPipeline};
+use redrive_resources::{DetectionMode, RetryPipeline};
 use reqwest::Method;
 use serde_json::{Value, json};
 

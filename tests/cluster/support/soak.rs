@@ -19,9 +19,9 @@ use lapin::{Channel, Confirmation, Connection, Event};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::{Endpoint, amqp};
-use redrive::resources::RetryPipeline;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::{Endpoint, amqp};
+use redrive_resources::RetryPipeline;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 

@@ -11,7 +11,7 @@ use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt};
 use redrive::controller::WorkerMode;
-use redrive::resources::DlqReplay;
+use redrive_resources::DlqReplay;
 use serde_json::Value;
 
 use super::world::World;

@@ -12,7 +12,7 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use redrive::controller::{self, OperatorProcess, OperatorSettings, ShutdownResult};
 use redrive::ops::metrics::Metrics;
-use redrive::resources::RetryPipeline;
+use redrive_resources::RetryPipeline;
 use redrive_testkit::three_nodes;
 use serde_json::{Value, json};
 pub(crate) use status::{condition, describe, inventory, is_ready, message, verdict};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use redrive::controller::ReplaySettings;
-use redrive::resources::{DlqReplay, RetryPipeline, crds};
+use redrive_resources::{DlqReplay, RetryPipeline, crds};
 use serde_json::Value;
 
 use crate::chart::{check_fresh, folder};

@@ -1,6 +1,6 @@
 //! Generates the manual's tables from the framework table.
 
-use redrive_replay::framework::{
+use redrive_dead_letter::framework::{
     EnvelopeFormat, FRAMEWORKS, FieldLocation, FrameworkFormat, FrameworkMarker,
 };
 

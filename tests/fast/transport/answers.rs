@@ -2,8 +2,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use redrive::brokers::interface::{BrokerError, ReplyCode};
-use redrive::brokers::rabbitmq::{ObjectNames, Removed};
+use redrive_brokers::interface::{BrokerError, ReplyCode};
+use redrive_brokers::rabbitmq::{ObjectNames, Removed};
 use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 use redrive_topology::model::{Args, Queue, QueueType};
 use redrive_topology::observed::Totals;
@@ -103,7 +103,7 @@ async fn a_path_prefix_precedes_every_path() {
     });
     for slash in ["", "/"] {
         let endpoint = endpoint(&format!("http://{}/rmq/a%20b{slash}", fake.address));
-        let management = redrive::brokers::rabbitmq::Management::new(&endpoint, local()).unwrap();
+        let management = redrive_brokers::rabbitmq::Management::new(&endpoint, local()).unwrap();
         management.delete_queue("/", "a/b").await.unwrap();
     }
     assert_eq!(

@@ -1,8 +1,8 @@
 //! TLS certificate verification, for HTTP and for AMQP.
 
-use redrive::brokers::interface::BrokerError;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, Management, amqp};
 use redrive_testkit::authority::{Authority, server_config};
 use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 

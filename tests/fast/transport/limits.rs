@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::interface::BrokerError;
-use redrive::brokers::rabbitmq::{Management, amqp};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::{Management, amqp};
 use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 use rstest::rstest;
 

@@ -7,9 +7,9 @@ mod limits;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, Management};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, Management};
 
 /// A guard that allows loopback addresses.
 fn local() -> AddressGuard {

@@ -1,17 +1,17 @@
 use std::sync::mpsc;
 
-use redrive_replay::dead_letter::relocate;
+use redrive_brokers::interface::{AppendedMessage, WriteOutcome};
+use redrive_dead_letter::message::body::Compression;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_dead_letter::relocate;
 use redrive_replay::inspection::export::{ExportReader, ExportedMessage};
-use redrive_replay::message::body::Compression;
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_resources::Selection;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use crate::actions::export::MessageExport;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{AppendedMessage, WriteOutcome};
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::read::export::MessageExport;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, ROUTING_KEY, TestReplay, WORK_QUEUE};
-use crate::resources::Selection;
 
 fn message_with_every_type() -> Message {
     let headers = [

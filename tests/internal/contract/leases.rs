@@ -1,5 +1,6 @@
 //! The contract for a broker whose reads hide messages, and whose attributes have other types than AMQP's headers.
 
+use redrive_resources::conditions::ReplayReason;
 use redrive_testkit::sqs::{Counts, Faults, TestMessage};
 use serde_json::json;
 
@@ -7,7 +8,6 @@ use super::content::export_and_restore;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, HoldingFixture, SqsFixture, TestReplay, WORK_QUEUE, orders, wait_until,
 };
-use crate::resources::conditions::ReplayReason;
 
 fn message_with_every_type() -> TestMessage {
     TestMessage::new(" größe\t\r\n\u{1f4e6}")

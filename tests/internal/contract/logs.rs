@@ -1,14 +1,14 @@
 //! What a log promises in place of the tests that only queues run.
 
+use redrive_resources::conditions::ReplayReason;
 use redrive_testkit::kafka::TestRecord;
 use serde_json::json;
 
 use super::content::export_and_restore;
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, KafkaFixture, TestReplay, WORK_QUEUE, orders, wait_until,
 };
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 /// Has a binary key, no value, and headers that are repeated, empty, null and not sorted.
 fn unusual_record() -> TestRecord {

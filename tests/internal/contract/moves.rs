@@ -1,13 +1,13 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
+use redrive_resources::conditions::ReplayReason;
 use serde_json::json;
 
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, orders, wait_until,
 };
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..20)).await;

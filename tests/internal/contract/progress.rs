@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use redrive_replay::results::progress::{ConsumerProgress, FailureTime, ProgressSample};
+use redrive_worker::clock;
 use tokio::time::sleep;
 
 use crate::internal_tests::harness::{BrokerFixture, wait_until};
-use crate::replay_worker::clock;
 
 const BACKLOG: u32 = 30;
 const MOVED: u32 = 5;

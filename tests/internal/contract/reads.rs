@@ -2,16 +2,16 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::message::Message;
+use redrive_brokers::interface::{
+    Broker, BrokerError, CoveredScan, DeadLetterQueue, LockPolicy, MessageVisitor, OpenOptions, ScanError,
+    ScanSink,
+};
+use redrive_dead_letter::message::Message;
 use redrive_topology::read_safety::ReaderOptions;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{
-    Broker, BrokerError, CoveredScan, DeadLetterQueue, LockPolicy, MessageVisitor, OpenOptions, ScanError,
-    ScanSink,
-};
+use crate::actions::access::readable_queue::ReadableQueue;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, HoldingFixture, QueueFixture, TestReplay, number_of, orders, wait_until,
 };

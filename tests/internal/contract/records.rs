@@ -2,12 +2,12 @@
 
 use std::ops::ControlFlow;
 
-use redrive_replay::kafka::record::Record;
+use redrive_brokers::interface::BrokerError;
+use redrive_dead_letter::kafka::record::Record;
 use redrive_replay::keys::LogRange;
 use tokio_util::sync::CancellationToken;
 
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::BrokerError;
+use crate::actions::access::readable_queue::ReadableQueue;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, MemoryFixture, WORK_QUEUE};
 
 pub(super) async fn work_topic_keeps_finished_records_at_their_offsets(fixture: &impl BrokerFixture) {

@@ -1,12 +1,12 @@
 use std::collections::BTreeSet;
 
+use redrive_resources::conditions::ReplayReason;
 use serde_json::json;
 
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, orders, wait_until,
 };
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..100)).await;

@@ -2,11 +2,10 @@
 
 use std::sync::Arc;
 
-use redrive_replay::cause::Cause;
-use redrive_replay::dead_letter::failure::Failure;
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::origin::origin;
-use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::origin::origin;
+use redrive_dead_letter::vhost_routes::VhostRoutes;
 use redrive_replay::selection::SelectionAnswer;
 use redrive_replay::settings::KeptReason;
 use redrive_topology::model::{Arg, Args, Binding, Destination, QueueType};
@@ -129,8 +128,8 @@ fn discard_leaves_a_message_that_only_bindings_attribute() {
 
 #[test]
 fn variant_id_of_an_export_selects_one_fault_and_the_cause_id_selects_all() {
-    use redrive_replay::cause::CauseVariant;
-    use redrive_replay::framework::FrameworkTable;
+    use redrive_dead_letter::cause::CauseVariant;
+    use redrive_dead_letter::framework::FrameworkTable;
     use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
     let failed = |text: &str| message(&json!({"headers": {"x-error-message": text}}));
     let (lock, lost) = (failed("(1205, 'Lock wait timeout')"), failed("(2013, 'Lost connection')"));

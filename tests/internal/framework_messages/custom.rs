@@ -1,14 +1,14 @@
 //! A row that a user has described.
 
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::time::to_epoch_millis;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::settings::KeptReason;
-use redrive_replay::time::to_epoch_millis;
+use redrive_resources::FrameworkHeaders;
 use rstest::rstest;
 
 use super::*;
-use crate::resources::FrameworkHeaders;
 
 fn table() -> FrameworkTable {
     let headers = json!({

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use redrive_replay::dead_letter::origin::{OriginWitness, origin};
-use redrive_replay::dead_letter::rewrite::{header, replays};
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::origin::{OriginWitness, origin};
+use redrive_dead_letter::rewrite::{header, replays};
 use redrive_replay::selection::classifier::was_moved_by;
 use redrive_replay::selection::schedule::{
     MessageSchedule, MessageScheduler, RecoveryContext, RecoverySchedule, recoveries,

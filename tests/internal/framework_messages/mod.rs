@@ -8,17 +8,16 @@ mod reading;
 mod replaying;
 
 use jiff::Timestamp;
-use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use redrive_replay::dead_letter::rewrite::Wire;
-use redrive_replay::message::{HeaderValue, Message, MessageOrigin, Outgoing, Properties};
+use redrive_dead_letter::message::{HeaderValue, Message, MessageOrigin, Outgoing, Properties};
+use redrive_dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_dead_letter::rewrite::Wire;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::selection::{CompiledSelection, Criteria};
 use redrive_replay::settings::{MessageDecision, ReplayTarget, RunFence};
+use redrive_resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 use redrive_testkit::lab::checked;
 use serde_json::{Value, json};
-
-use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 
 const FENCE: RunFence = RunFence { count: 1, time: Timestamp::constant(1_900_000_000, 0) };
 

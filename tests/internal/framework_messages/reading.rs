@@ -1,9 +1,9 @@
 //! Errors, attempts and cause ids.
 
-use redrive_replay::cause::Cause;
-use redrive_replay::dead_letter::failure;
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
 use redrive_replay::settings::KeptReason;
 use rstest::rstest;
 

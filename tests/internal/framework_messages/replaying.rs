@@ -1,6 +1,6 @@
 //! The retry state that a replay resets, and the messages that it leaves in the queue.
 
-use redrive_replay::dead_letter::compatibility::Incompatibility;
+use redrive_dead_letter::compatibility::Incompatibility;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::settings::KeptReason;
 use rstest::rstest;

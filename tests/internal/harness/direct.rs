@@ -5,16 +5,16 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use redrive_brokers::interface::Broker;
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_resources::{DlqReplay, ReplayProgress, ReplaySummary};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
 use super::{DLQ, to_spec};
-use crate::actions::direct_replay::{DirectReplay, PartObserver};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::Broker;
-use crate::resources::{DlqReplay, ReplayProgress, ReplaySummary};
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::replay::direct_replay::{DirectReplay, PartObserver};
 
 pub(crate) struct TestDirectReplay {
     pub(crate) cancel: CancellationToken,

@@ -3,10 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use redrive_replay::message::{Message, Properties};
+use redrive_brokers::interface::Broker;
+use redrive_dead_letter::message::{Message, Properties};
 
-use crate::brokers::interface::Broker;
-use crate::brokers::memory::ConsumerVerdict;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 pub(crate) const WORK_QUEUE: &str = "orders";
 pub(crate) const DLQ: &str = "orders-dead";

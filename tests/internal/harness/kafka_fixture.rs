@@ -2,17 +2,17 @@ use std::fs::File;
 use std::ops::Range;
 use std::sync::Arc;
 
-use redrive_replay::message::Message;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::{Broker, MessageVisitor};
+use redrive_brokers::kafka::config::ClientConfig;
+use redrive_brokers::kafka::{Kafka as KafkaBroker, KafkaOptions};
+use redrive_dead_letter::message::Message;
 use redrive_testkit::kafka::{Kafka, Resource, TestRecord, User, pki};
 use tokio_util::sync::CancellationToken;
 
 use super::fixture::{BrokerFixture, DLQ, WORK_QUEUE};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{Broker, MessageVisitor};
-use crate::brokers::kafka::config::ClientConfig;
-use crate::brokers::kafka::{Kafka as KafkaBroker, KafkaOptions};
-use crate::brokers::memory::ConsumerVerdict;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 /// Topics of one partition, and a user who sees no others.
 ///

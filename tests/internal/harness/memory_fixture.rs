@@ -2,11 +2,11 @@ use std::future::ready;
 use std::ops::Range;
 use std::sync::Arc;
 
-use redrive_replay::message::{Message, Outgoing};
+use redrive_brokers::interface::Broker;
+use redrive_dead_letter::message::{Message, Outgoing};
 
 use super::fixture::{BrokerFixture, DLQ, EXCHANGE, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE};
-use crate::brokers::interface::Broker;
-use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
+use crate::internal_tests::memory_broker::{ConsumerVerdict, MemoryBroker};
 
 pub(crate) struct MemoryFixture {
     pub(crate) broker: MemoryBroker,

@@ -2,18 +2,18 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use async_nats::ConnectOptions;
-use redrive_replay::message::Message;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::{Broker, CollectorSpec};
+use redrive_brokers::nats::Nats as NatsBroker;
+use redrive_brokers::nats::endpoint::NatsEndpoint;
+use redrive_brokers::term::Term;
+use redrive_dead_letter::message::Message;
 use redrive_testkit::nats::{Answer, Nats, TestMessage};
 use serde_json::{Value, json};
 
 use super::fixture::{BrokerFixture, DLQ, ROUTING_KEY};
 use super::wait_until;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{Broker, CollectorSpec};
-use crate::brokers::memory::ConsumerVerdict;
-use crate::brokers::nats::Nats as NatsBroker;
-use crate::brokers::nats::endpoint::NatsEndpoint;
-use crate::ops::term::Term;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 const USERS: &str = r#"
     no_auth_user: admin

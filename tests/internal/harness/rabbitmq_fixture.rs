@@ -8,16 +8,16 @@ use lapin::options::{
     BasicRejectOptions,
 };
 use lapin::types::FieldTable;
-use redrive_replay::message::Message;
+use redrive_brokers::interface::Broker;
+use redrive_brokers::rabbitmq::{RabbitMq, convert};
+use redrive_dead_letter::message::Message;
 use redrive_topology::model::{ApplyTo, QueueType};
 use serde_json::json;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::fixture::{BrokerFixture, DLQ, EXCHANGE, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE};
 use super::wait_until;
-use crate::brokers::interface::Broker;
-use crate::brokers::memory::ConsumerVerdict;
-use crate::brokers::rabbitmq::{RabbitMq, convert};
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 use crate::internal_tests::rabbitmq::support::{Version, Vhost, encode, guard, in_vhost, open_channel};
 
 pub(crate) struct RabbitMqFixture {

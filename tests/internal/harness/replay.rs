@@ -5,21 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_brokers::interface::{Broker, Capabilities, ScanError};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayControls;
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplaySpec, ProgressOutcome, ReplayProgress, RunName};
+use redrive_worker::audit::{AuditSubject, AuditTrail};
+use redrive_worker::plan::{NewPlan, make_plan, open_options};
+use redrive_worker::store::{Directive, RequestedEnd};
+use redrive_worker::{WorkerEnd, WorkerError, WorkerPlan, clock, work};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::fixture::{BrokerFixture, WORK_QUEUE};
 use super::storage::{ReplayStorage, WorkerStorage};
-use crate::brokers::interface::{Broker, Capabilities, ScanError};
-use crate::replay_worker::audit::{AuditSubject, AuditTrail};
-use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
-use crate::replay_worker::store::{Directive, RequestedEnd};
-use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan, clock, work};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplaySpec, ProgressOutcome, ReplayProgress, RunName};
 
 /// A spec that moves at full speed, needs no consumer and waits for no returns, unless `changes` say otherwise.
 pub(crate) fn to_spec(changes: &Value) -> DlqReplaySpec {

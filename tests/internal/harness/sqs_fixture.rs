@@ -2,14 +2,14 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
-use redrive_replay::message::Message;
+use redrive_brokers::interface::Broker;
+use redrive_brokers::sqs::Sqs as SqsBroker;
+use redrive_brokers::sqs::endpoint::SqsEndpoint;
+use redrive_dead_letter::message::Message;
 use redrive_testkit::sqs::{Faults, REGION, Sqs, TestMessage, User};
 
 use super::fixture::{BrokerFixture, DLQ, HoldingFixture, WORK_QUEUE};
-use crate::brokers::interface::Broker;
-use crate::brokers::memory::ConsumerVerdict;
-use crate::brokers::sqs::Sqs as SqsBroker;
-use crate::brokers::sqs::endpoint::SqsEndpoint;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 /// Standard queues in an account of their own, with [`Faults::USUAL`].
 pub(crate) struct SqsFixture {

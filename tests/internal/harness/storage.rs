@@ -5,12 +5,11 @@ use std::sync::{Arc, Mutex};
 
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
+use redrive_brokers::interface::{RecordStream, RecordStreamError};
+use redrive_resources::ReplayProgress;
+use redrive_worker::store::{Directive, ReplayStore, StoreError};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-
-use crate::brokers::interface::{RecordStream, RecordStreamError};
-use crate::replay_worker::store::{Directive, ReplayStore, StoreError};
-use crate::resources::ReplayProgress;
 
 pub(crate) struct ReplayStorage {
     pub(crate) progress: watch::Sender<ReplayProgress>,

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use redrive_replay::message::death::deaths;
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Outgoing};
+use redrive_brokers::interface::BrokerError;
+use redrive_dead_letter::message::death::deaths;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, Outgoing};
+use redrive_worker::clock;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::MemoryBroker;
 use super::state::{BrokerState, Connection, HeldMessage, MemoryQueue};
-use crate::brokers::interface::BrokerError;
-use crate::replay_worker::clock;
 
 /// How long a consumer works on each message.
 const HANDLING_TIME: Duration = Duration::from_millis(2);

@@ -16,6 +16,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_brokers::interface::{
+    Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
+    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
@@ -27,19 +31,21 @@ pub(crate) use self::simulation::MemoryConsumer;
 pub(crate) use self::state::HeldMessage;
 use self::state::{Connection, SharedState};
 use self::writer::{MemoryLock, MemoryWriter};
-use super::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, OpenOptions,
-    QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
-};
-use crate::brokers::interface::BrokerStorage;
 
 const USER: &str = "tester";
 
 /// Clones are clients of the same broker.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct MemoryBroker {
     state: SharedState,
     lacks_read_permission: bool,
+}
+
+impl Default for MemoryBroker {
+    fn default() -> Self {
+        redrive_worker::clock::follow_runtime();
+        Self { state: SharedState::default(), lacks_read_permission: false }
+    }
 }
 
 impl MemoryBroker {

@@ -4,7 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_brokers::interface::{
+    BrokerError, DeadLetterQueue, PlanCheck, PlanFacts, PlanFindings, QueueState, QueueSurroundings,
+    ReadResult, RecordLogs, ScanError, ScanSink,
+};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::exits::OutgoingMessages;
 use redrive_replay::inspection::coverage::{OtherClients, ReadCounts, ReadCoverage};
 use redrive_replay::plan::counts::SelectionCounts;
@@ -16,10 +20,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::records::MemoryLogs;
 use super::state::{BrokerState, Connection};
-use crate::brokers::interface::{
-    BrokerError, DeadLetterQueue, PlanCheck, PlanFacts, PlanFindings, QueueState, QueueSurroundings,
-    ReadResult, RecordLogs, ScanError, ScanSink,
-};
 
 pub(super) const MAX_HEADER_SIZE: u32 = 128 << 10;
 

@@ -5,12 +5,12 @@ use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
-use redrive_replay::kafka::record::Record;
+use redrive_brokers::interface::{BrokerError, RecordLogs, RecordVisitor};
+use redrive_dead_letter::kafka::record::Record;
 use redrive_replay::keys::LogRange;
 
 use super::MemoryBroker;
 use super::state::{Connection, SharedState};
-use crate::brokers::interface::{BrokerError, RecordLogs, RecordVisitor};
 
 impl MemoryBroker {
     /// Applies to the messages that arrive from now on.

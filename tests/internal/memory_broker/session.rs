@@ -7,9 +7,14 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
+use redrive_brokers::interface::{
+    BrokerError, CountedQueue, DeadLetterQueue, ExitWatch, PendingPublish, Published, ReadCommand, Requeue,
+    ScanError, SessionEnded, SessionOutput, SessionSignal, TargetCheck, TargetReport, Transfer,
+    TransferFacts, TransferSession,
+};
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::{Tag, TargetObservation};
 use redrive_replay::exits::{QueueDepth, RunDepth, TargetExits, TargetPermit, UnverifiedExits};
-use redrive_replay::message::Outgoing;
 use redrive_replay::plan::settings::RunSettings;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -19,11 +24,6 @@ use super::MemoryBroker;
 use super::expiry::ExpiringTarget;
 use super::queue::{MAX_HEADER_SIZE, MemoryPlanCheck, OpenQueue};
 use super::state::{BrokerState, Connection};
-use crate::brokers::interface::{
-    BrokerError, CountedQueue, DeadLetterQueue, ExitWatch, PendingPublish, Published, ReadCommand, Requeue,
-    ScanError, SessionEnded, SessionOutput, SessionSignal, TargetCheck, TargetReport, Transfer,
-    TransferFacts, TransferSession,
-};
 
 /// The time between a publish and its confirm, in which a session can end.
 const CONFIRM_DELAY: Duration = Duration::from_millis(1);

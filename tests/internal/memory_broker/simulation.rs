@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use redrive_replay::message::{Message, Outgoing};
+use redrive_brokers::interface::{BrokerError, ClientActivity};
+use redrive_dead_letter::message::{Message, Outgoing};
 
 use super::MemoryBroker;
 use super::application::to_rejected;
 use super::state::{Connection, HeldMessage, MemoryQueue};
-use crate::brokers::interface::{BrokerError, ClientActivity};
 
 impl MemoryBroker {
     pub(crate) fn publish(&self, queue: &str, message: Message) {

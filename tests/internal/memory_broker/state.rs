@@ -5,17 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_brokers::interface::{BrokerError, ClientActivity};
+use redrive_dead_letter::kafka::record::{NewRecord, Record};
+use redrive_dead_letter::message::{Message, Outgoing};
 use redrive_replay::exits::TargetPermit;
-use redrive_replay::kafka::record::{NewRecord, Record};
-use redrive_replay::message::{Message, Outgoing};
 use redrive_replay::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 use redrive_replay::settings::thresholds::STATISTICS_DELAY;
+use redrive_worker::clock;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use super::USER;
-use crate::brokers::interface::{BrokerError, ClientActivity};
-use crate::replay_worker::clock;
 
 pub(super) type ConnectionId = u64;
 

@@ -1,15 +1,15 @@
 //! Appends messages to one queue.
 
 use futures::future::BoxFuture;
-use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
-use redrive_replay::message::Outgoing;
-
-use super::USER;
-use super::state::Connection;
-use crate::brokers::interface::{
+use redrive_brokers::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
     WriteOutcome,
 };
+use redrive_dead_letter::message::Outgoing;
+use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
+
+use super::USER;
+use super::state::Connection;
 
 pub(super) struct MemoryWriter {
     pub(super) connection: Connection,

@@ -1,8 +1,8 @@
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::kafka::client::Operation;
 use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord};
 
 use super::{Detour, client, endpoint, new_topic, open_reader, record};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::Operation;
 
 #[track_caller]
 fn assert_needs<T>(result: Result<T, impl ToString>, acl: &str) {

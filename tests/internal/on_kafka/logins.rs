@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, StatusCode};
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::kafka::client::KafkaClient;
+use redrive_brokers::kafka::config::{KafkaEndpoint, SecretSource};
 use redrive_testkit::kafka::{Kafka, Listener, pki};
 use serde_json::json;
 use tempfile::TempDir;
 
 use super::{Detour, client, endpoint};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::KafkaClient;
-use crate::brokers::kafka::config::{KafkaEndpoint, SecretSource};
 
 const PASSWORD: &str = "sasl.username=redrive\nsasl.password=redrive";
 

@@ -11,12 +11,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use redrive_replay::kafka::record::NewRecord;
+use redrive_brokers::address_guard::{AddressGuard, PortForwarder};
+use redrive_brokers::kafka::client::{KafkaClient, RecordReader};
+use redrive_brokers::kafka::config::{ClientConfig, KafkaEndpoint};
+use redrive_dead_letter::kafka::record::NewRecord;
 use redrive_testkit::kafka::{Kafka, TestRecord};
-
-use crate::brokers::address_guard::{AddressGuard, PortForwarder};
-use crate::brokers::kafka::client::{KafkaClient, RecordReader};
-use crate::brokers::kafka::config::{ClientConfig, KafkaEndpoint};
 
 fn endpoint(address: &str, config: &str) -> KafkaEndpoint {
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -1,12 +1,13 @@
 //! The durability of the audit topic.
 
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::RecordStream;
+use redrive_brokers::kafka;
+use redrive_brokers::kafka::KafkaOptions;
 use redrive_testkit::kafka::Kafka;
 use redrive_topology::finding_code::FindingCode;
 
 use super::endpoint;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::RecordStream;
-use crate::brokers::kafka::{self, KafkaOptions};
 
 #[tokio::test]
 async fn audit_topic_is_created_on_one_node_and_reported_if_it_is_less_durable() {

@@ -1,9 +1,9 @@
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::kafka::client::OffsetRanges;
+use redrive_brokers::kafka::session::PartitionLeaders;
 use redrive_testkit::kafka::{Kafka, TestRecord, Transaction};
 
 use super::{client, new_topic, open_reader, read_all};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::OffsetRanges;
-use crate::brokers::kafka::session::PartitionLeaders;
 
 #[tokio::test]
 async fn records_are_read_exactly_with_every_compression_and_timestamp_type() {

@@ -3,14 +3,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use redrive_replay::kafka::record::{NewRecord, RecordHeader};
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::kafka::client::ProduceError;
+use redrive_dead_letter::kafka::record::{NewRecord, RecordHeader};
 use redrive_testkit::kafka::Kafka;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::{Detour, client, endpoint, new_topic, open_reader, read_all, record};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::ProduceError;
 
 const CUT_INTERVAL: usize = 4;
 

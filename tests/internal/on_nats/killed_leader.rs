@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_nats::jetstream::message::PublishMessage;
+use redrive_brokers::interface::{Broker, CollectorCounts};
+use redrive_brokers::term::Term;
 use redrive_replay::count::Count;
 use redrive_testkit::nats::{Answer, NatsTrio, TestMessage};
 use redrive_testkit::patience::eventually;
 use serde_json::json;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::brokers::interface::{Broker, CollectorCounts};
 use crate::internal_tests::harness::{BrokerFixture, NatsFixture, ROUTING_KEY};
-use crate::ops::term::Term;
 
 const STREAM: &str = NatsFixture::STREAM;
 const CONSUMER: &str = NatsFixture::CONSUMER;

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use redrive_brokers::interface::{Broker, DeadLetterQueue};
+use redrive_brokers::rabbitmq::RabbitMq;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
+use redrive_resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 use redrive_testkit::lab::checked;
+use redrive_worker::plan::open_options;
 use serde_json::json;
 
 use super::replay_queues::WORK;
 use super::support::{Vhost, guard};
-use crate::brokers::interface::{Broker, DeadLetterQueue};
-use crate::brokers::rabbitmq::RabbitMq;
-use crate::replay_worker::plan::open_options;
-use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 
 pub(super) fn broker(vhost: &Vhost) -> Arc<dyn Broker> {
     RabbitMq::client(Arc::new(vhost.version.endpoint()), guard())

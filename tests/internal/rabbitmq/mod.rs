@@ -1,6 +1,7 @@
 //! Tests that need RabbitMQ: `hack/dev up brokers`, then `eval "$(hack/dev env)"`.
 
 mod client;
+mod on_broker;
 #[path = "../../support/readable_queue.rs"]
 mod readable_queue;
 mod replay;

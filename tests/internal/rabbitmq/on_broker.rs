@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::replay::ReplayedQueue;
+use redrive_brokers::rabbitmq::{EarlierTotals, Endpoint, Management, ObjectNames, Overview, amqp};
 use redrive_testkit::patience::eventually;
 use redrive_topology::observed::Observed;
 use rstest::rstest;
 
-use super::replay::ReplayedQueue;
-use super::{EarlierTotals, Endpoint, Management, ObjectNames, Overview, amqp};
-use crate::brokers::interface::BrokerError;
 use crate::internal_tests::rabbitmq::support::{Version, guard};
 use crate::internal_tests::rabbitmq::three_nodes::{ACKNOWLEDGED, PUBLISHED, QUEUES, QUORUM, ThreeNodes};
 

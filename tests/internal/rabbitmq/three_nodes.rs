@@ -9,14 +9,14 @@ use lapin::options::{
 };
 use lapin::types::FieldTable;
 use lapin::{BasicProperties, Connection, Consumer};
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, amqp};
 use redrive_testkit::patience::eventually;
 use reqwest::{Method, Url};
 use serde_json::{Value, json};
 
 use super::support::{Version, guard};
 use super::trio::Trio;
-use crate::brokers::rabbitmq::connection::EndpointParts;
-use crate::brokers::rabbitmq::{Endpoint, amqp};
 
 /// Its rejected message has no route, and stays as a dead letter.
 pub(crate) const QUORUM: &str = "quorum";

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::from_epoch_seconds;
 use redrive_replay::recovery::retry_breaker::RetryBreaker;
-use redrive_replay::recovery::traffic::{TrafficHistory, TrafficSample};
-use redrive_replay::time::from_epoch_seconds;
+use redrive_replay::recovery::traffic::{TrafficSample, TrafficSamples};
+use redrive_resources::CircuitBreakerSpec;
 use rstest::rstest;
 
 use super::START;
-use crate::resources::CircuitBreakerSpec;
 
 const RETRIES: u64 = 4;
 
@@ -24,7 +24,7 @@ enum Consumer {
 /// second.
 fn switches(consumer: Consumer, seconds: u64, traffic: impl Fn(u64) -> (u64, u64)) -> Vec<u64> {
     let thresholds = CircuitBreakerSpec::default().thresholds(RETRIES as usize);
-    let (mut breaker, mut history) = (RetryBreaker::new(START), TrafficHistory::default());
+    let (mut breaker, mut history) = (RetryBreaker::new(START), TrafficSamples::default());
     let (mut real, mut shown, mut switches) =
         (TrafficSample::default(), TrafficSample::default(), Vec::new());
     for second in 0..seconds {
@@ -107,7 +107,7 @@ fn breaker_counts_unacknowledged_deliveries_as_failed_only_if_retry_queues_grow(
     #[case] after: u64,
     #[case] failures: Option<u64>,
 ) {
-    let mut history = TrafficHistory::default();
+    let mut history = TrafficSamples::default();
     history.add_with_retries(TrafficSample::default(), before);
     history.add_with_retries(
         TrafficSample { time: from_epoch_seconds(1), delivered: 40, ..TrafficSample::default() },
@@ -153,7 +153,7 @@ fn breaker_does_not_reopen_for_failures_from_before_it_closed() {
 
 #[test]
 fn counter_reset_does_not_open_the_breaker() {
-    let (mut history, thresholds) = (TrafficHistory::default(), CircuitBreakerSpec::default().thresholds(4));
+    let (mut history, thresholds) = (TrafficSamples::default(), CircuitBreakerSpec::default().thresholds(4));
     for (second, count) in [(0, 9_000), (5, 100), (10, 200)] {
         history.add(TrafficSample {
             time: from_epoch_seconds(second),

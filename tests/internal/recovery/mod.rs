@@ -9,17 +9,16 @@ mod thresholds;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use redrive_replay::dead_letter::rewrite::Wire;
-use redrive_replay::message::{HeaderValue, Message};
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::rewrite::Wire;
+use redrive_dead_letter::time::{to_epoch_millis, to_epoch_seconds};
 use redrive_replay::recovery::count::{DeadLetterCensus, RecoveryCount};
 use redrive_replay::selection::CompiledSelection;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::settings::{MessageDecision, RunFence};
-use redrive_replay::time::{to_epoch_millis, to_epoch_seconds};
+use redrive_resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
 use redrive_testkit::lab::checked;
 use serde_json::{Value, json};
-
-use crate::resources::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_mins(1);

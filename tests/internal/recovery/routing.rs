@@ -28,7 +28,7 @@ fn breaker_switch_keeps_one_route_per_message_and_reports_no_drift(#[case] spec:
     let dlq = BTreeSet::from([Fate::Queues([closed.dlq.clone()].into())]);
     for wanted in [switched(&closed, true), switched(&closed, false)] {
         let mut writes = 0;
-        while !lab.diff(&wanted).plan.steps.is_empty() {
+        while !lab.diff(&wanted).change_list.steps.is_empty() {
             assert_eq!(lab.drift(&wanted), [""; 0]);
             lab.crash(&wanted, 1, false);
             writes += 1;

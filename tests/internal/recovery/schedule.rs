@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use redrive_replay::message::{HeaderTable, HeaderValue, Message};
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message};
 use rstest::rstest;
 use serde_json::{Value, json};
 

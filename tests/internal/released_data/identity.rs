@@ -3,16 +3,16 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use redrive_replay::cause::{Cause, CauseVariant};
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::kafka::record::{Record, RecordHeader, RecordOrigin};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::nats::format::{ConsumerName, StoredMessage};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::sqs::format::{Arn, AttributeValue, MessageAttribute, ReceivedMessage};
 use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
-use redrive_replay::kafka::record::{Record, RecordHeader, RecordOrigin};
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::nats::format::{ConsumerName, StoredMessage};
-use redrive_replay::sqs::format::{Arn, AttributeValue, MessageAttribute, ReceivedMessage};
 use rstest::rstest;
 use serde_json::Value;
 

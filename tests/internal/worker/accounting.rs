@@ -1,11 +1,11 @@
 //! Every planned message is moved, stays, or is reported as gone.
 
+use redrive_resources::conditions::ReplayReason;
 use rstest::rstest;
 use serde_json::json;
 
 use super::{assert_all_ready_in_order, with_dead_letters};
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, numbers_of, order, orders};
-use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(start_paused = true)]
 async fn limit_moves_the_oldest_messages() {

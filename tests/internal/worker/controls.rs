@@ -3,14 +3,14 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use redrive_resources::conditions::ReplayReason;
+use redrive_worker::WorkerEnd;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{assert_all_ready_in_order, with_dead_letters};
 use crate::internal_tests::harness::{DLQ, TestReplay, WORK_QUEUE};
-use crate::replay_worker::WorkerEnd;
-use crate::resources::conditions::ReplayReason;
 
 fn one_per_second() -> Value {
     json!({"pace": {"messagesPerSecond": 1}})

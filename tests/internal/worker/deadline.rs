@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use redrive_resources::conditions::ReplayReason;
 use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::with_dead_letters;
 use crate::internal_tests::harness::{TestDirectReplay, WORK_QUEUE};
-use crate::resources::conditions::ReplayReason;
 
 #[rstest]
 #[case::confirmed(true, Value::Null, ReplayReason::Completed)]

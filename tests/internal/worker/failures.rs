@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use redrive_resources::conditions::ReplayReason;
 use rstest::rstest;
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::{assert_all_ready_in_order, present_numbers, with_dead_letters};
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, numbers_of, orders};
-use crate::resources::conditions::ReplayReason;
 
 #[rstest]
 #[case::at_full_speed(100_000)]

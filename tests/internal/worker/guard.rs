@@ -5,15 +5,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use redrive_replay::run::ReplayStage;
+use redrive_resources::conditions::ReplayReason;
+use redrive_worker::store::Directive;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::with_dead_letters;
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of};
-use crate::replay_worker::store::Directive;
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 #[tokio::test(start_paused = true)]
 async fn failing_consumer_stops_a_replay_at_the_default_pace_after_three_tests() {

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use redrive_replay::edit::MessageEdit;
+use redrive_dead_letter::edit::MessageEdit;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_resources::ReplayPlan;
+use redrive_resources::conditions::ReplayReason;
 use rstest::rstest;
 use serde_json::json;
 
 use super::with_dead_letters;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, MemoryFixture, TestReplay};
-use crate::resources::ReplayPlan;
-use crate::resources::conditions::ReplayReason;
 
 /// `originals` are a queue and its retention in seconds.
 async fn plan(fixture: &MemoryFixture, originals: Option<(&str, u64)>) -> TestReplay {

@@ -1,13 +1,13 @@
 //! A replay that only waits for results leaves its queue to others.
 
 use redrive_replay::run::ReplayStage;
+use redrive_resources::conditions::ReplayReason;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::with_dead_letters;
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{TestReplay, WORK_QUEUE};
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 #[tokio::test(start_paused = true)]
 async fn worker_that_restarts_in_the_final_wait_leaves_the_queue_to_the_next_replay() {

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use redrive_replay::run::ReplayStage;
+use redrive_resources::conditions::ReplayReason;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::with_dead_letters;
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, order, orders};
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 const QUARANTINE: &str = "orders.quarantine";
 

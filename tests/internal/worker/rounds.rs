@@ -3,14 +3,14 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use redrive_replay::message::{HeaderTable, Message};
+use redrive_dead_letter::message::{HeaderTable, Message};
+use redrive_resources::conditions::ReplayReason;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{present_numbers, with_dead_letters};
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, orders};
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 fn adaptive() -> Value {
     json!({"adaptivePace": true, "pace": {"messagesPerSecond": 100}, "guard": null})

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use redrive_replay::message::{Message, Outgoing};
+use redrive_dead_letter::message::{Message, Outgoing};
+use redrive_resources::conditions::ReplayReason;
 use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
 use crate::internal_tests::harness::{
     DLQ, EndedPart, TestDirectReplay, number_of, numbers_of, order, wait_until,
 };
-use crate::resources::conditions::ReplayReason;
+use crate::internal_tests::memory_broker::{ConsumerVerdict, MemoryBroker};
 
 const WORK_QUEUES: u32 = 20;
 const EACH: u32 = 40;

@@ -1,13 +1,13 @@
 //! Appending messages to one queue, as a restore does.
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::message::{Message, MessageOrigin, Properties};
 use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit};
-use redrive_replay::message::{Message, MessageOrigin, Properties};
 
 use super::error::BrokerError;
 
 /// A connection that publishes to one queue, and to no other.
-pub(crate) trait QueueWriter: Send + Sync {
+pub trait QueueWriter: Send + Sync {
     /// The user who publishes.
     fn user(&self) -> &str;
 
@@ -50,7 +50,7 @@ pub(crate) trait QueueWriter: Send + Sync {
 }
 
 /// The lock of a queue's readers, in the hands of a writer.
-pub(crate) trait QueueLock: Send + Sync {
+pub trait QueueLock: Send + Sync {
     /// False if the user may not take the lock, and the policy permits that.
     fn is_taken(&self) -> bool;
 
@@ -68,7 +68,7 @@ pub(crate) trait QueueLock: Send + Sync {
 }
 
 /// How many messages a queue can take without losing any.
-pub(crate) trait QueueRoom: Send + Sync {
+pub trait QueueRoom: Send + Sync {
     /// The exits by the last read.
     fn exits(&self) -> TargetExits;
 
@@ -86,15 +86,15 @@ pub(crate) trait QueueRoom: Send + Sync {
 }
 
 /// A message whose properties have passed [`QueueWriter::check`].
-pub(crate) struct AppendedMessage {
-    pub(crate) origin: MessageOrigin,
-    pub(crate) properties: Properties,
-    pub(crate) body: Vec<u8>,
+pub struct AppendedMessage {
+    pub origin: MessageOrigin,
+    pub properties: Properties,
+    pub body: Vec<u8>,
 }
 
 /// Why the broker would close the channel for a message.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum UnpublishableMessage {
+pub enum UnpublishableMessage {
     #[error("the headers exceed the broker's frame_max of {0} bytes: shorten them")]
     LargeHeaders(usize),
     #[error("a property or the name of a header is longer than 255 bytes: shorten it")]
@@ -106,11 +106,11 @@ pub(crate) enum UnpublishableMessage {
 /// Why a queue can't store the content of a message.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
-pub(crate) struct ContentRefusal(pub(crate) Box<dyn std::error::Error + Send + Sync>);
+pub struct ContentRefusal(pub Box<dyn std::error::Error + Send + Sync>);
 
 /// Why a batch is not completely in the queue.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum QueueWriteError {
+pub enum QueueWriteError {
     #[error(transparent)]
     Broker(#[from] BrokerError),
     #[error(
@@ -132,7 +132,7 @@ pub(crate) enum QueueWriteError {
 
 /// Whether a message of a batch is in the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WriteOutcome {
+pub enum WriteOutcome {
     Confirmed,
     /// It was refused, or never published.
     Absent,
@@ -140,17 +140,17 @@ pub(crate) enum WriteOutcome {
 }
 
 /// The result of a batch.
-pub(crate) struct BatchReceipt {
+pub struct BatchReceipt {
     /// One for each message, in order.
-    pub(crate) outcomes: Vec<WriteOutcome>,
+    pub outcomes: Vec<WriteOutcome>,
     /// The first error; `None` if all messages are confirmed.
-    pub(crate) error: Option<QueueWriteError>,
+    pub error: Option<QueueWriteError>,
 }
 
 #[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
 impl BatchReceipt {
     /// `results` are those of the first messages. The others were never published.
-    pub(in crate::brokers) fn from_results(
+    pub(crate) fn from_results(
         batch: &[AppendedMessage],
         results: impl IntoIterator<Item = Result<(), (WriteOutcome, QueueWriteError)>>,
     ) -> Self {

@@ -5,11 +5,11 @@ use redrive_replay::count::Count;
 use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
-use crate::ops::term::Term;
+use crate::term::Term;
 
 /// Each `queue` is the name of a dead-letter queue. Every method is safe to cancel, and any number of processes may
 /// collect at the same time. Nothing is written after `term` has ended.
-pub(crate) trait DeadLetterCollector: Send + Sync {
+pub trait DeadLetterCollector: Send + Sync {
     /// What [`Self::declare`] would change. Writes nothing.
     fn compare<'a>(&'a self, spec: &'a CollectorSpec)
     -> BoxFuture<'a, Result<StreamComparison, BrokerError>>;
@@ -55,45 +55,45 @@ pub(crate) trait DeadLetterCollector: Send + Sync {
 pub(crate) type CollectorReport<'a> = dyn Fn(Result<Option<Finding>, BrokerError>) + Send + Sync + 'a;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct CollectorSpec {
-    pub(crate) queue: String,
+pub struct CollectorSpec {
+    pub queue: String,
     /// The ownership marker: `CLUSTER/NAMESPACE/NAME`.
-    pub(crate) owner: String,
-    pub(crate) keep_terminated: bool,
-    pub(crate) replay_subject: Option<String>,
+    pub owner: String,
+    pub keep_terminated: bool,
+    pub replay_subject: Option<String>,
     /// The owner whose streams are taken over. A stream without a marker is never changed.
-    pub(crate) previous_owner: Option<String>,
+    pub previous_owner: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct StreamComparison {
+pub struct StreamComparison {
     /// The names of the streams that the pipeline needs.
-    pub(crate) streams: Vec<String>,
-    pub(crate) changes: Vec<StreamChange>,
+    pub streams: Vec<String>,
+    pub changes: Vec<StreamChange>,
     /// Why the streams can't match the spec. The texts change only with the settings.
-    pub(crate) blockers: Vec<Finding>,
+    pub blockers: Vec<Finding>,
     /// As [`DeadLetterCollector::findings`], for this spec.
-    pub(crate) findings: Vec<Finding>,
+    pub findings: Vec<Finding>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct StreamChange {
-    pub(crate) stream: String,
-    pub(crate) action: StreamAction,
+pub struct StreamChange {
+    pub stream: String,
+    pub action: StreamAction,
     /// Set if the change gives the stream its size.
-    pub(crate) reservation: Option<StreamReservation>,
+    pub reservation: Option<StreamReservation>,
 }
 
 /// File storage that the application's streams can no longer reserve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct StreamReservation {
+pub struct StreamReservation {
     /// For each replica.
-    pub(crate) bytes: u64,
-    pub(crate) replicas: u32,
+    pub bytes: u64,
+    pub replicas: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum StreamAction {
+pub enum StreamAction {
     Create,
     /// With the names of the settings that differ.
     Update(Vec<String>),
@@ -114,15 +114,15 @@ impl std::fmt::Display for StreamChange {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct StreamDeletionMode {
+pub struct StreamDeletionMode {
     /// Deletes dead letters too.
-    pub(crate) with_messages: bool,
+    pub with_messages: bool,
     /// Writes nothing.
-    pub(crate) dry_run: bool,
+    pub dry_run: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum StreamDeletion {
+pub enum StreamDeletion {
     /// The names of the streams; empty if there were none.
     Deleted(Vec<String>),
     /// All streams are kept.
@@ -133,24 +133,24 @@ pub(crate) enum StreamDeletion {
 
 /// The broker stores the totals, which start when the streams are declared.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct CollectorCounts {
+pub struct CollectorCounts {
     /// The depth of the dead-letter queue.
-    pub(crate) dead_letters: u64,
+    pub dead_letters: u64,
     /// The total of the messages that were copied to the dead-letter queue.
-    pub(crate) collected: Count,
+    pub collected: Count,
     /// The total of the failed messages that had left their stream before they could be copied.
-    pub(crate) gone: Count,
+    pub gone: Count,
     /// The total of the failed messages that can't be copied faithfully, and were left in their stream.
-    pub(crate) uncopyable: Count,
+    pub uncopyable: Count,
     /// The stream sequences of the latest uncopyable messages.
-    pub(crate) uncopyable_sequences: Vec<u64>,
+    pub uncopyable_sequences: Vec<u64>,
     /// Whether `gone` or `uncopyable` has risen within the last day.
-    pub(crate) has_recent_loss: bool,
+    pub has_recent_loss: bool,
     /// The exhausted messages that are in their stream now, and whose advisory was missed. A missed advisory of a
     /// terminated message leaves no trace.
-    pub(crate) missed: Count,
+    pub missed: Count,
     /// The stored advisories that no collector has handled yet, including repeated ones.
-    pub(crate) waiting_advisories: u64,
+    pub waiting_advisories: u64,
     /// When the oldest waiting advisory was stored, in seconds since 1970.
-    pub(crate) waiting_since: Option<u64>,
+    pub waiting_since: Option<u64>,
 }

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use futures::future::BoxFuture;
-use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
 use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
 
-pub(crate) trait LeasedQueues: Send + Sync {
+pub trait LeasedQueues: Send + Sync {
     /// The mistakes in the settings with which the broker dead-letters from or to these queues, each with its queue.
     /// Without names, it checks all queues.
     fn check_queues<'a>(

@@ -3,19 +3,19 @@
 use std::path::PathBuf;
 
 use jiff::Timestamp;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 
 /// An exported message that its log may still have.
 #[cfg_attr(not(feature = "kafka"), allow(dead_code))]
-pub(crate) struct LoggedMessage {
+pub struct LoggedMessage {
     /// Its position in the log.
-    pub(crate) id: String,
-    pub(crate) fingerprint: Fingerprint,
+    pub id: String,
+    pub fingerprint: Fingerprint,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "kafka"), allow(dead_code))]
-pub(crate) enum ReopenOutcome {
+pub enum ReopenOutcome {
     /// The ledger no longer hides it.
     Reopened,
     /// The ledger did not hide it.
@@ -25,44 +25,44 @@ pub(crate) enum ReopenOutcome {
 }
 
 /// The ledger's entry about a restore of one message.
-pub(crate) struct RecordedReopening {
-    pub(crate) id: String,
-    pub(crate) time: Timestamp,
-    pub(crate) by: String,
+pub struct RecordedReopening {
+    pub id: String,
+    pub time: Timestamp,
+    pub by: String,
 }
 
 /// The ledger of one queue, as one user finds it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LedgerState {
+pub struct LedgerState {
     /// The name of the shared ledger on the broker.
-    pub(crate) name: String,
+    pub name: String,
     /// An id that changes if the shared ledger is recreated, if it is known.
-    pub(crate) id: Option<String>,
+    pub id: Option<String>,
     /// Whether the shared ledger is known not to exist.
-    pub(crate) is_missing: bool,
+    pub is_missing: bool,
     /// Why the user can't record a replay.
-    pub(crate) refusal: Option<String>,
+    pub refusal: Option<String>,
     /// Whether the user may not read the shared ledger. Reads then include the messages that it lists.
-    pub(crate) is_hidden: bool,
+    pub is_hidden: bool,
     /// Set if the user may not create or write the shared ledger: the commands with which an administrator allows that.
-    pub(crate) admin_commands: Option<Vec<String>>,
+    pub admin_commands: Option<Vec<String>>,
     /// The ledger on this machine.
-    pub(crate) file: Option<PathBuf>,
+    pub file: Option<PathBuf>,
     /// Whether Redrive has recorded anything about this queue.
-    pub(crate) has_history: bool,
+    pub has_history: bool,
     /// The replayed and discarded messages that the broker still has.
-    pub(crate) settled: u64,
+    pub settled: u64,
     /// The settled messages that `file` lists, and the shared ledger lacks.
-    pub(crate) only_in_file: u64,
+    pub only_in_file: u64,
     /// The dead letters of other consumer groups that this client's reads have left out.
-    pub(crate) of_other_groups: u64,
+    pub of_other_groups: u64,
     /// The replay that is running or was killed, with its user.
-    pub(crate) claimed_by: Option<String>,
+    pub claimed_by: Option<String>,
 }
 
 impl LedgerState {
     /// Why a read may show too much.
-    pub(crate) fn read_warning(&self) -> Option<String> {
+    pub fn read_warning(&self) -> Option<String> {
         // No ACL is missing, so the ledger itself is unfit.
         if let Some(why) = self.refusal.as_ref().filter(|_| self.admin_commands.is_none()) {
             return Some(format!("some of these records may have been replayed or discarded already: {why}"));
@@ -77,7 +77,7 @@ impl LedgerState {
     }
 
     /// Set if the start of a replay or a discard would copy entries of the file into the shared ledger.
-    pub(crate) fn copy_note(&self) -> Option<String> {
+    pub fn copy_note(&self) -> Option<String> {
         let file = self.file.as_ref()?;
         let may_write = self.admin_commands.is_none() && self.refusal.is_none();
         (may_write && self.only_in_file > 0).then(|| {
@@ -90,7 +90,7 @@ impl LedgerState {
     }
 
     /// Why a read shows less than the broker's own tools.
-    pub(crate) fn read_note(&self) -> Option<String> {
+    pub fn read_note(&self) -> Option<String> {
         (self.settled > 0)
             .then(|| format!("left out: {} that the ledger lists as replayed or discarded", self.settled))
     }

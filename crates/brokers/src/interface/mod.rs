@@ -31,53 +31,52 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-pub(crate) use redrive_replay::capabilities::Capabilities;
-use redrive_replay::message::Message;
+pub use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::message::Message;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
 use redrive_topology::outage::QueueOutage;
 use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::append::{
+pub use self::append::{
     AppendedMessage, BatchReceipt, ContentRefusal, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
     UnpublishableMessage, WriteOutcome,
 };
 #[cfg_attr(not(feature = "nats"), allow(unused_imports))]
-pub(crate) use self::collector::{
-    CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction, StreamChange,
-    StreamComparison, StreamDeletion, StreamDeletionMode, StreamReservation,
+pub use self::collector::{
+    CollectorCounts, CollectorSpec, DeadLetterCollector, StreamAction, StreamChange, StreamComparison,
+    StreamDeletion, StreamDeletionMode,
 };
+#[cfg_attr(not(feature = "nats"), allow(unused_imports))]
+pub(crate) use self::collector::{CollectorReport, StreamReservation};
 pub use self::error::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
-pub(crate) use self::leased_queues::LeasedQueues;
+pub use self::leased_queues::LeasedQueues;
 #[cfg(feature = "kafka")]
 pub(crate) use self::ledger::RecordedReopening;
-pub(crate) use self::ledger::{LedgerState, LoggedMessage, ReopenOutcome};
-pub(crate) use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
-pub use self::queue::LockPolicy;
-pub(crate) use self::queue::{
-    DeadLetterQueue, MAX_PEEK_BYTES, MAX_PEEK_MESSAGES, OpenOptions, PeekedMessages, PipelineClaim,
+pub use self::ledger::{LedgerState, LoggedMessage, ReopenOutcome};
+pub use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
+pub(crate) use self::queue::PeekedMessages;
+pub use self::queue::{
+    DeadLetterQueue, LockPolicy, MAX_PEEK_BYTES, MAX_PEEK_MESSAGES, OpenOptions, PipelineClaim,
     PipelineOwner, QueueState, QueueSurroundings,
 };
-pub(crate) use self::record_logs::RecordLogs;
-#[cfg(any(feature = "kafka", test))]
-pub(in crate::brokers) use self::record_logs::RecordVisitor;
-pub(crate) use self::record_stream::{ALL_KEYS, RecordStream, RecordStreamError};
-pub use self::scan::MessageVisitor;
-pub(crate) use self::scan::{CoveredScan, ReadResult, ScanSink};
+pub use self::record_logs::{RecordLogs, RecordVisitor};
+pub use self::record_stream::{ALL_KEYS, RecordStream, RecordStreamError};
+pub use self::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink};
 pub use self::scan_error::ScanError;
-pub(crate) use self::session::{
+pub use self::session::{
     CountedQueue, Delivered, PendingPublish, Published, ReadCommand, Requeue, SessionEnded, SessionOutput,
     SessionSignal, TransferSession,
 };
-pub(crate) use self::storage::BrokerStorage;
-pub(crate) use self::topics::DeadLetterTopics;
-pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
+pub use self::storage::BrokerStorage;
+pub use self::topics::DeadLetterTopics;
+pub use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
 
 /// One broker, as one user reaches it. It connects when a method needs that.
 ///
 /// A queue is named by its vhost and its name. A broker without vhosts has a single one with an empty name.
-pub(crate) trait Broker: QueueObserver {
+pub trait Broker: QueueObserver {
     fn capabilities(&self) -> Capabilities;
 
     fn storage(&self) -> BrokerStorage<'_>;
@@ -226,7 +225,7 @@ pub(crate) trait Broker: QueueObserver {
 }
 
 /// Counts that need no lock and no permission to read messages. They can be some seconds old.
-pub(crate) trait QueueObserver: Send + Sync {
+pub trait QueueObserver: Send + Sync {
     /// The ready and unacknowledged messages; `None` if the broker does not report them.
     ///
     /// # Errors
@@ -265,7 +264,7 @@ pub(crate) trait QueueObserver: Send + Sync {
 }
 
 /// `None` if the object of a call does not exist.
-pub(crate) fn unless_missing<T>(result: Result<T, BrokerError>) -> Result<Option<T>, BrokerError> {
+pub fn unless_missing<T>(result: Result<T, BrokerError>) -> Result<Option<T>, BrokerError> {
     match result {
         Err(BrokerError::NotFound { .. }) => Ok(None),
         result => result.map(Some),
@@ -274,13 +273,13 @@ pub(crate) fn unless_missing<T>(result: Result<T, BrokerError>) -> Result<Option
 
 /// The counters of a queue. They start again when the broker restarts.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct ClientActivity {
-    pub(crate) ready: u64,
+pub struct ClientActivity {
+    pub ready: u64,
     /// The messages that consumers hold unacknowledged.
-    pub(crate) held: u64,
-    pub(crate) delivered: u64,
-    pub(crate) acknowledged: u64,
-    pub(crate) published_per_second: f64,
+    pub held: u64,
+    pub delivered: u64,
+    pub acknowledged: u64,
+    pub published_per_second: f64,
 }
 
 /// A queue and its depth.
@@ -295,32 +294,32 @@ pub struct ListedQueue {
 }
 
 /// A sample of a queue's depth. It has an age and no time, because the broker's clock can differ.
-pub(crate) struct EarlierDepth {
-    pub(crate) age: Duration,
-    pub(crate) depth: u64,
+pub struct EarlierDepth {
+    pub age: Duration,
+    pub depth: u64,
 }
 
 /// A queue and its role.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct DiscoveredQueue {
-    pub(crate) vhost: String,
-    pub(crate) name: String,
+pub struct DiscoveredQueue {
+    pub vhost: String,
+    pub name: String,
     /// `None` if the queue is unavailable.
-    pub(crate) messages: Option<i64>,
+    pub messages: Option<i64>,
     /// The stopped nodes that make it unavailable.
     #[serde(skip)]
-    pub(crate) outage: Option<QueueOutage>,
-    pub(crate) is_dead_letter_queue: bool,
+    pub outage: Option<QueueOutage>,
+    pub is_dead_letter_queue: bool,
     /// Whether the broker shows that an operator's pipeline uses it, in any namespace or cluster.
     #[serde(skip)]
-    pub(crate) has_pipeline: bool,
+    pub has_pipeline: bool,
     /// The depth at which it is full. For a limit in bytes, this is an estimate.
     #[serde(skip)]
-    pub(crate) capacity: Option<i64>,
+    pub capacity: Option<i64>,
     /// The age at which the broker deletes every message, if it always sets one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) retention_seconds: Option<u64>,
+    pub retention_seconds: Option<u64>,
     #[serde(flatten)]
-    pub(crate) routes: QueueRoutes,
+    pub routes: QueueRoutes,
 }

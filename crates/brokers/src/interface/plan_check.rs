@@ -11,7 +11,7 @@ use redrive_topology::finding::Finding;
 use super::error::BrokerError;
 
 /// The objects that a run would touch, as the broker has them. Nothing is written.
-pub(crate) trait PlanCheck: Send + Sync {
+pub trait PlanCheck: Send + Sync {
     fn facts(&self) -> &PlanFacts;
 
     /// How long a failing message takes to return to a leased queue, if that is known.
@@ -30,27 +30,27 @@ pub(crate) trait PlanCheck: Send + Sync {
 
 /// What a plan must know before it reads the queue.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PlanFacts {
+pub struct PlanFacts {
     /// The ready messages of the replayed queue, if it exists and was counted.
-    pub(crate) ready: Option<u64>,
+    pub ready: Option<u64>,
     /// The queues that the target reaches.
-    pub(crate) routes: Vec<String>,
+    pub routes: Vec<String>,
     /// Whether the settings of a queue or an exchange forbid the run. The queue is then not read.
-    pub(crate) is_refused: bool,
+    pub is_refused: bool,
     /// The replay exchange of the settings, if it works.
-    pub(crate) replay_exchange: Option<String>,
+    pub replay_exchange: Option<String>,
     /// The subject with which the consumer gets the messages. `None` on a broker without subjects.
-    pub(crate) subject: Option<DeliveredSubject>,
+    pub subject: Option<DeliveredSubject>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PlanFindings {
+pub struct PlanFindings {
     /// An approval covers these: they are part of the plan's hash.
-    pub(crate) hashed: Vec<Finding>,
+    pub hashed: Vec<Finding>,
     /// The exits that these findings report. `None` if a run compares no routes with its plan.
-    pub(crate) exits: Option<Vec<TargetExit>>,
+    pub exits: Option<Vec<TargetExit>>,
     /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
-    pub(crate) originals_problem: Option<&'static str>,
+    pub originals_problem: Option<&'static str>,
     /// Why messages can't keep their routing key. It can pass, so the hash leaves it out.
-    pub(crate) routing_key_problem: Option<String>,
+    pub routing_key_problem: Option<String>,
 }

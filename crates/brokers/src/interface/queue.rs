@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::fill_level::FillLevel;
-use redrive_replay::message::Message;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::log_scope::LogScope;
@@ -20,18 +20,18 @@ use super::record_logs::RecordLogs;
 use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
 use super::scan_error::ScanError;
 
-pub(crate) const MAX_PEEK_MESSAGES: u64 = 5_000;
-pub(crate) const MAX_PEEK_BYTES: u64 = 32 << 20;
+pub const MAX_PEEK_MESSAGES: u64 = 5_000;
+pub const MAX_PEEK_BYTES: u64 = 32 << 20;
 
 /// The first messages of a queue.
 #[derive(Default)]
-pub(crate) struct PeekedMessages {
-    pub(crate) messages: Vec<Message>,
-    pub(crate) has_more: bool,
+pub struct PeekedMessages {
+    pub messages: Vec<Message>,
+    pub has_more: bool,
 }
 
 /// A queue whose lock this process has, until [`Self::close`].
-pub(crate) trait DeadLetterQueue: Send + Sync {
+pub trait DeadLetterQueue: Send + Sync {
     fn name(&self) -> &str;
 
     /// The queue when the lock was taken; `None` if it does not exist.
@@ -142,13 +142,13 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
 
 impl dyn DeadLetterQueue + '_ {
     /// The ready messages when the lock was taken, if the queue exists and was counted.
-    pub(crate) fn ready(&self) -> Option<u64> {
+    pub fn ready(&self) -> Option<u64> {
         self.state()?.ready
     }
 
     /// Reads the queue with a visitor, which runs on a blocking thread. To cancel the scan use `stop`: dropping the
     /// future can reorder the queue.
-    pub(crate) async fn scan<V: MessageVisitor>(
+    pub async fn scan<V: MessageVisitor>(
         &self,
         limit: u64,
         stop: &CancellationToken,
@@ -177,20 +177,20 @@ pub enum LockPolicy {
 
 /// How a queue is opened.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct OpenOptions<'a> {
+pub struct OpenOptions<'a> {
     /// The name under which the broker shows the connection.
-    pub(crate) purpose: &'a str,
-    pub(crate) lock_policy: LockPolicy,
+    pub purpose: &'a str,
+    pub lock_policy: LockPolicy,
     /// How long to wait for another reader's lock.
-    pub(crate) lock_wait: Duration,
-    pub(crate) reader: ReaderOptions,
+    pub lock_wait: Duration,
+    pub reader: ReaderOptions,
     /// The highest delivery count that an earlier reader has seen.
-    pub(crate) delivery_count: i64,
+    pub delivery_count: i64,
 }
 
 impl<'a> OpenOptions<'a> {
     /// Requires the lock, and does not wait for it.
-    pub(crate) fn new(purpose: &'a str, reader: ReaderOptions) -> Self {
+    pub fn new(purpose: &'a str, reader: ReaderOptions) -> Self {
         Self {
             purpose,
             lock_policy: LockPolicy::Required,
@@ -203,40 +203,40 @@ impl<'a> OpenOptions<'a> {
 
 /// An existing queue. `None` is unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct QueueState {
-    pub(crate) ready: Option<u64>,
-    pub(crate) consumers: Option<u64>,
+pub struct QueueState {
+    pub ready: Option<u64>,
+    pub consumers: Option<u64>,
     /// The message TTL in milliseconds, if the queue has one.
-    pub(crate) retention: Option<i64>,
+    pub retention: Option<i64>,
     /// A stream has no count, and its readers hide no messages from each other.
-    pub(crate) is_stream: bool,
+    pub is_stream: bool,
     /// Whether reads every few seconds would use up a delivery limit.
-    pub(crate) has_limited_reads: bool,
+    pub has_limited_reads: bool,
     /// Whether a new message may push out an old one, which leaves the depth the same.
-    pub(crate) may_push_out: bool,
-    pub(crate) room: FillLevel,
+    pub may_push_out: bool,
+    pub room: FillLevel,
 }
 
 /// What a replay without a pipeline must know about the other queues.
 #[derive(Debug, Default)]
-pub(crate) struct QueueSurroundings {
+pub struct QueueSurroundings {
     /// Attributes messages as `redrive inspect --queue` does, so that its cause ids apply.
-    pub(crate) attribution: PipelineQueues,
-    pub(crate) other_queues: BTreeSet<String>,
+    pub attribution: PipelineQueues,
+    pub other_queues: BTreeSet<String>,
     /// Whether the broker lists only the queues on which the user has an ACL.
-    pub(crate) may_hide_queues: bool,
+    pub may_hide_queues: bool,
     /// The other queues that have a replay exchange.
-    pub(crate) with_replay_exchange: BTreeSet<String>,
+    pub with_replay_exchange: BTreeSet<String>,
     /// The operator's pipeline that has declared this queue.
-    pub(crate) owner: Option<PipelineOwner>,
+    pub owner: Option<PipelineOwner>,
     /// The work queues of pipelines with an External DLQ, by name.
-    pub(crate) claims: BTreeMap<String, PipelineClaim>,
+    pub claims: BTreeMap<String, PipelineClaim>,
 }
 
 #[derive(Debug)]
-pub(crate) struct PipelineOwner {
-    pub(crate) namespace: String,
-    pub(crate) name: String,
+pub struct PipelineOwner {
+    pub namespace: String,
+    pub name: String,
 }
 
 impl PipelineOwner {
@@ -246,9 +246,9 @@ impl PipelineOwner {
 
 /// The sign that a work queue belongs to a pipeline.
 #[derive(Debug)]
-pub(crate) struct PipelineClaim {
+pub struct PipelineClaim {
     /// The exchange that the pipeline has bound to the work queue.
-    pub(crate) exchange: String,
+    pub exchange: String,
     /// Whether the work queue dead-letters to the open queue.
-    pub(crate) routes_here: bool,
+    pub routes_here: bool,
 }

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 
 use futures::future::BoxFuture;
-use redrive_replay::kafka::record::Record;
+use redrive_dead_letter::kafka::record::Record;
 use redrive_replay::keys::LogRange;
 
 use super::error::BrokerError;
 
 /// Takes the records of a read, and can end it.
-pub(crate) type RecordVisitor<'a> = &'a mut (dyn FnMut(Record) -> ControlFlow<()> + Send);
+pub type RecordVisitor<'a> = &'a mut (dyn FnMut(Record) -> ControlFlow<()> + Send);
 
 /// A read joins no consumer group, and sees only committed records.
-pub(crate) trait RecordLogs: Send + Sync {
+pub trait RecordLogs: Send + Sync {
     /// The offsets of each partition.
     ///
     /// # Errors

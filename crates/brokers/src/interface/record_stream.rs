@@ -6,10 +6,10 @@ use redrive_topology::finding::Finding;
 use super::error::{BrokerError, ErrorSource};
 
 /// The key with which a read gets all records.
-pub(crate) const ALL_KEYS: &str = "";
+pub const ALL_KEYS: &str = "";
 
 /// Each record has a key by which a reader can filter.
-pub(crate) trait RecordStream: Send + Sync {
+pub trait RecordStream: Send + Sync {
     /// Declares the stream if it is missing, and returns when the broker has confirmed all records.
     fn append<'a>(
         &'a self,
@@ -36,7 +36,7 @@ pub(crate) trait RecordStream: Send + Sync {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RecordStreamError {
+pub enum RecordStreamError {
     #[error(transparent)]
     Connection(#[from] BrokerError),
     #[error(transparent)]

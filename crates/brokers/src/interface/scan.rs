@@ -2,8 +2,10 @@
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
+use redrive_dead_letter::message::{Message, size};
 use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
-use redrive_replay::message::{Message, size};
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::results::returns::ReturnCounter;
 use tokio_util::sync::CancellationToken;
 
 use super::scan_error::ScanError;
@@ -18,21 +20,33 @@ pub trait MessageVisitor: Send + 'static {
     fn visit(&mut self, message: Message);
 }
 
+impl MessageVisitor for SelectionCounter {
+    fn visit(&mut self, message: Message) {
+        self.add(message);
+    }
+}
+
+impl MessageVisitor for Vec<ReturnCounter> {
+    fn visit(&mut self, message: Message) {
+        ReturnCounter::add_to_all(self, message);
+    }
+}
+
 /// Takes the messages of a read from a broker. The read waits for it, which bounds its memory.
-pub(crate) trait ScanSink: Send {
+pub trait ScanSink: Send {
     fn take(&mut self, message: Message) -> BoxFuture<'_, ()>;
 }
 
 /// How much of its queue a read has seen.
-pub(crate) struct ReadResult {
-    pub(crate) coverage: ReadCoverage,
-    pub(crate) counts: ReadCounts,
+pub struct ReadResult {
+    pub coverage: ReadCoverage,
+    pub counts: ReadCounts,
 }
 
 #[cfg(any(feature = "kafka", feature = "nats"))]
 impl ReadResult {
     /// For a queue in which no other reader can hide a message.
-    pub(in crate::brokers) fn of_free_read(counts: ReadCounts) -> Self {
+    pub(crate) fn of_free_read(counts: ReadCounts) -> Self {
         let others =
             redrive_replay::inspection::coverage::OtherClients { unacknowledged: Some(0), consumers: 0 };
         Self { coverage: ReadCoverage::of_queue(counts, others), counts }
@@ -40,10 +54,10 @@ impl ReadResult {
 }
 
 /// The result of a scan.
-pub(crate) struct CoveredScan<V> {
-    pub(crate) visitor: V,
-    pub(crate) coverage: ReadCoverage,
-    pub(crate) counts: ReadCounts,
+pub struct CoveredScan<V> {
+    pub visitor: V,
+    pub coverage: ReadCoverage,
+    pub counts: ReadCounts,
 }
 
 /// Runs a visitor on the blocking threads, while the next batch is read. A panic of the visitor cancels the read, which

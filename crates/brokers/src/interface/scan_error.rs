@@ -61,7 +61,7 @@ impl From<ExpressionError> for ScanError {
 
 impl ScanError {
     /// The error for a panic of the code that examines messages.
-    pub(crate) fn panicked() -> Self {
+    pub fn panicked() -> Self {
         Self::Failed("Redrive failed on one of the messages: please report this with its log".to_owned())
     }
 

@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::message::{Message, Outgoing};
 use redrive_replay::engine::{DrainedRead, Tag, TargetQueueState};
 use redrive_replay::exits::QueueDepth;
-use redrive_replay::message::{Message, Outgoing};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::error::BrokerError;
@@ -24,7 +24,7 @@ const UNCLASSIFIED_BYTES: u32 = 4 << 20;
 const CHANNEL_CAPACITY: usize = 16;
 
 /// When a session ends in any way, the broker requeues its unacknowledged messages and releases its lock.
-pub(crate) trait TransferSession: Send + Sync {
+pub trait TransferSession: Send + Sync {
     /// Takes the lock on the replayed queue, or keeps it, and checks that a read is still safe.
     fn lock(&self, wait: Duration) -> BoxFuture<'_, Result<(), ScanError>>;
 
@@ -71,10 +71,10 @@ pub(crate) trait TransferSession: Send + Sync {
 
 /// A session or its driver takes no more input.
 #[derive(Debug)]
-pub(crate) struct SessionEnded;
+pub struct SessionEnded;
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum ReadCommand {
+pub enum ReadCommand {
     /// Cancels the previous consumer, and starts one on a new channel. Each pass numbers its channels from 0.
     /// Messages of the previous channel can still be acknowledged, which must not cause a delivery on that channel.
     Consume { pass: u32, channel: u16, prefetch: u16 },
@@ -84,12 +84,12 @@ pub(crate) enum ReadCommand {
 
 /// The unacknowledged messages of one channel.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Requeue {
-    pub(crate) channel: u16,
-    pub(crate) messages: u64,
+pub struct Requeue {
+    pub channel: u16,
+    pub messages: u64,
 }
 
-pub(crate) enum CountedQueue {
+pub enum CountedQueue {
     Counted(QueueDepth),
     Missing,
     /// Its node is down, or the statistics lack it.
@@ -98,7 +98,7 @@ pub(crate) enum CountedQueue {
 
 impl CountedQueue {
     /// A target that can't be counted is treated as having no consumer.
-    pub(in crate::brokers) fn into_target_state(self, name: &str) -> TargetQueueState {
+    pub fn into_target_state(self, name: &str) -> TargetQueueState {
         match self {
             Self::Counted(QueueDepth { ready, consumers, .. }) => TargetQueueState { ready, consumers },
             Self::Missing => TargetQueueState::MISSING,
@@ -115,27 +115,27 @@ impl CountedQueue {
 
 /// A message that is kept until the result of its publish is known.
 #[derive(Debug)]
-pub(crate) struct PendingPublish {
-    pub(crate) message: Outgoing,
-    pub(crate) replay_id: String,
+pub struct PendingPublish {
+    pub message: Outgoing,
+    pub replay_id: String,
     /// The copy for the queue of originals, which must be confirmed first.
-    pub(crate) original: Option<Arc<PendingPublish>>,
+    pub original: Option<Arc<PendingPublish>>,
     /// Whether this is such a copy. A discard publishes nothing else.
-    pub(crate) is_original: bool,
+    pub is_original: bool,
     /// Set on a confirmed original, so that another attempt does not duplicate it.
-    pub(crate) is_kept: AtomicBool,
+    pub is_kept: AtomicBool,
 }
 
 impl PendingPublish {
     /// The original, unless an earlier attempt has stored it.
-    pub(in crate::brokers) fn unkept_original(&self) -> Option<&Arc<Self>> {
+    pub fn unkept_original(&self) -> Option<&Arc<Self>> {
         self.original.as_ref().filter(|original| !original.is_kept.load(Ordering::Relaxed))
     }
 }
 
 /// The broker's answer to a publish.
 #[derive(Debug)]
-pub(crate) enum Published {
+pub enum Published {
     Confirmed(Tag),
     /// As `Confirmed`, with the id that the broker has given to the new message or to the invocation.
     #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
@@ -152,12 +152,11 @@ pub(crate) enum Published {
 
 /// Everything that a session reports, except deliveries.
 #[derive(Debug)]
-pub(crate) enum SessionSignal {
+pub enum SessionSignal {
     /// The broker takes no publishes for now.
     Blocked,
     Unblocked,
     /// A call is slow, as under a quota. The session has its own time limit for it.
-    #[cfg(any(feature = "kafka", feature = "nats"))]
     StillWaiting,
     Lost,
     /// As `Lost`, because the run has held a message for longer than this.
@@ -184,7 +183,7 @@ impl From<ScanError> for SessionSignal {
 
 /// The output of a consumer.
 #[derive(Debug)]
-pub(crate) enum Delivered {
+pub enum Delivered {
     /// Messages in their order, with the memory that is reserved for them.
     Messages(Vec<(Tag, Message)>, OwnedSemaphorePermit),
     /// The consumer is cancelled, and all its deliveries precede this.
@@ -194,15 +193,15 @@ pub(crate) enum Delivered {
 }
 
 /// The receiving ends of all sessions of a run. Each item comes with the number of its session.
-pub(crate) struct SessionInbox {
-    pub(crate) deliveries: mpsc::Receiver<(u32, Delivered)>,
-    pub(crate) signals: mpsc::Receiver<(u32, SessionSignal)>,
+pub struct SessionInbox {
+    pub deliveries: mpsc::Receiver<(u32, Delivered)>,
+    pub signals: mpsc::Receiver<(u32, SessionSignal)>,
 }
 
 /// Where one session reports. Its methods wait while the driver is behind.
 #[derive(Clone)]
-pub(crate) struct SessionOutput {
-    pub(crate) number: u32,
+pub struct SessionOutput {
+    pub number: u32,
     deliveries: mpsc::Sender<(u32, Delivered)>,
     signals: mpsc::Sender<(u32, SessionSignal)>,
     /// A permit for each of [`UNCLASSIFIED_BYTES`].
@@ -211,7 +210,7 @@ pub(crate) struct SessionOutput {
 
 impl SessionOutput {
     /// The output from which each session gets its own by [`Self::next`].
-    pub(crate) fn with_inbox() -> (Self, SessionInbox) {
+    pub fn with_inbox() -> (Self, SessionInbox) {
         let (deliveries, delivered) = mpsc::channel(CHANNEL_CAPACITY);
         let (signals, signalled) = mpsc::channel(CHANNEL_CAPACITY);
         let memory = Arc::new(Semaphore::new(UNCLASSIFIED_BYTES as usize));
@@ -222,12 +221,12 @@ impl SessionOutput {
     }
 
     /// The output of the next session. The first has the number 1.
-    pub(crate) fn next(&mut self) -> Self {
+    pub fn for_next_session(&mut self) -> Self {
         self.number += 1;
         self.clone()
     }
 
-    pub(crate) async fn deliver(&self, messages: Vec<(Tag, Message)>) -> Result<(), SessionEnded> {
+    pub async fn deliver(&self, messages: Vec<(Tag, Message)>) -> Result<(), SessionEnded> {
         let bytes: usize = messages.iter().map(|(_, message)| message.body.len()).sum();
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(UNCLASSIFIED_BYTES);
         let memory = self.memory.clone().acquire_many_owned(bytes).await.map_err(|_| SessionEnded)?;
@@ -237,7 +236,7 @@ impl SessionOutput {
             .map_err(|_| SessionEnded)
     }
 
-    pub(crate) async fn confirm_cancellation(&self) -> Result<(), SessionEnded> {
+    pub async fn confirm_cancellation(&self) -> Result<(), SessionEnded> {
         self.deliveries.send((self.number, Delivered::Cancelled)).await.map_err(|_| SessionEnded)
     }
 
@@ -246,7 +245,7 @@ impl SessionOutput {
         self.deliveries.send((self.number, Delivered::Drained(read))).await.map_err(|_| SessionEnded)
     }
 
-    pub(crate) async fn signal(&self, signal: SessionSignal) -> Result<(), SessionEnded> {
+    pub async fn signal(&self, signal: SessionSignal) -> Result<(), SessionEnded> {
         self.signals.send((self.number, signal)).await.map_err(|_| SessionEnded)
     }
 }

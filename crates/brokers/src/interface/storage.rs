@@ -8,7 +8,7 @@ use super::topics::DeadLetterTopics;
 
 #[derive(Clone, Copy)]
 #[cfg_attr(not(all(feature = "kafka", feature = "sqs", feature = "nats")), allow(dead_code))]
-pub(crate) enum BrokerStorage<'a> {
+pub enum BrokerStorage<'a> {
     /// The broker routes dead letters, and deletes those that are acknowledged.
     Queues,
     /// Replayed records stay, and a ledger hides them.
@@ -19,20 +19,20 @@ pub(crate) enum BrokerStorage<'a> {
 }
 
 impl<'a> BrokerStorage<'a> {
-    pub(crate) fn topics(self) -> Option<&'a dyn DeadLetterTopics> {
+    pub fn topics(self) -> Option<&'a dyn DeadLetterTopics> {
         if let Self::Topics(topics) = self { Some(topics) } else { None }
     }
 
-    pub(crate) fn leased_queues(self) -> Option<&'a dyn LeasedQueues> {
+    pub fn leased_queues(self) -> Option<&'a dyn LeasedQueues> {
         if let Self::LeasedQueues(queues) = self { Some(queues) } else { None }
     }
 
-    pub(crate) fn collector(self) -> Option<&'a dyn DeadLetterCollector> {
+    pub fn collector(self) -> Option<&'a dyn DeadLetterCollector> {
         if let Self::Streams(collector) = self { Some(collector) } else { None }
     }
 
     /// `None` on a broker without ledgers.
-    pub(crate) async fn ledger(self, queue: &str) -> Result<Option<LedgerState>, BrokerError> {
+    pub async fn ledger(self, queue: &str) -> Result<Option<LedgerState>, BrokerError> {
         match self.topics() {
             Some(topics) => topics.ledger(queue).await.map(Some),
             None => Ok(None),

@@ -6,7 +6,7 @@ use redrive_topology::finding::Finding;
 use super::error::BrokerError;
 use super::ledger::{LedgerState, LoggedMessage, RecordedReopening, ReopenOutcome};
 
-pub(crate) trait DeadLetterTopics: Send + Sync {
+pub trait DeadLetterTopics: Send + Sync {
     /// Reads the state of a queue's ledger, and writes nothing.
     fn ledger<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>>;
 

@@ -4,19 +4,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::exits::{RouteOutages, RunDepth, TargetExits, UnverifiedExits};
-use redrive_replay::message::Outgoing;
 use redrive_replay::nats::target::DeliveredSubject;
 use redrive_replay::plan::full_queue::FullQueueRisk;
-pub(crate) use redrive_replay::policy::TargetReport;
+pub use redrive_replay::policy::TargetReport;
 use redrive_replay::results::progress::QueuePosition;
 
 use super::error::BrokerError;
 use super::session::{SessionOutput, TransferSession};
 
 /// A checked route from the replayed queue to the target. It outlasts lost connections.
-pub(crate) trait Transfer: TargetCheck {
+pub trait Transfer: TargetCheck {
     fn facts(&self) -> &TransferFacts;
 
     /// `None` for a discard that keeps no originals.
@@ -48,7 +48,7 @@ pub(crate) trait Transfer: TargetCheck {
 }
 
 /// The check that a run repeats while its messages move.
-pub(crate) trait TargetCheck: Send + Sync {
+pub trait TargetCheck: Send + Sync {
     /// Counts the target, and finds out how many messages its exits permit. The session can belong to another transfer
     /// from the same queue.
     fn check_target<'a>(
@@ -60,34 +60,34 @@ pub(crate) trait TargetCheck: Send + Sync {
 
 /// The result of the checks before the start.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TransferFacts {
+pub struct TransferFacts {
     /// Why an object forbids the start, with the remedy.
-    pub(crate) refusal: Option<String>,
-    pub(crate) full_queue: Option<FullQueueRisk>,
+    pub refusal: Option<String>,
+    pub full_queue: Option<FullQueueRisk>,
     /// Whether duplicates can push out only their own originals, if the run skips no message.
-    pub(crate) is_safe_from_head: bool,
+    pub is_safe_from_head: bool,
     /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
-    pub(crate) originals_problem: Option<&'static str>,
+    pub originals_problem: Option<&'static str>,
     /// The queues that the target reaches now.
-    pub(crate) routes: Vec<String>,
+    pub routes: Vec<String>,
     /// The subject with which the consumer would get the messages now. `None` on a broker without subjects.
-    pub(crate) subject: Option<DeliveredSubject>,
+    pub subject: Option<DeliveredSubject>,
     /// The queues of the settings, with the current routes.
-    pub(crate) queues: PipelineQueues,
+    pub queues: PipelineQueues,
     /// The maximum size of a message's properties and headers, in bytes; 0 for no limit.
-    pub(crate) max_header_size: u32,
+    pub max_header_size: u32,
     /// The time after which the broker takes unacknowledged messages back.
-    pub(crate) consumer_timeout: Option<Duration>,
+    pub consumer_timeout: Option<Duration>,
     /// Whether requeued messages line up behind earlier requeued ones, so that only a read of all of them keeps the order.
-    pub(crate) appends_requeued: bool,
+    pub appends_requeued: bool,
     /// How many consumers of one session may hold messages.
-    pub(crate) channels: u16,
+    pub channels: u16,
     /// The exchange through which messages keep their routing key, if they can.
-    pub(crate) replay_exchange: Option<String>,
+    pub replay_exchange: Option<String>,
 }
 
 /// Keeps the exits of a target current while messages move.
-pub(crate) trait ExitWatch: Send + Sync {
+pub trait ExitWatch: Send + Sync {
     /// The exits by the last read.
     fn current(&self) -> TargetExits;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, try_join_all};
-use redrive_replay::kafka::record::NewRecord;
+use redrive_dead_letter::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::{TopicDurability, TopicLookup};
 use redrive_topology::finding::Finding;
 use tokio::sync::Mutex;
@@ -11,14 +11,14 @@ use tokio::sync::Mutex;
 use super::client::{Operation, RecordProducer};
 use super::cluster_view::ClusterView;
 use super::discovery::discover_topics;
-use crate::brokers::interface::{ALL_KEYS, BrokerError, RecordStream, RecordStreamError};
+use crate::interface::{ALL_KEYS, BrokerError, RecordStream, RecordStreamError};
 
 const CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")];
 
 const MAX_COMPARED_TOPICS: usize = 100;
 
-pub(crate) struct AuditTopic {
+pub struct AuditTopic {
     cluster: Arc<ClusterView>,
     name: String,
     /// `None` until the topic is checked, and again after an error.

@@ -20,41 +20,37 @@ use super::client::KafkaClient;
 use super::cluster_view::ClusterView;
 use super::config::KafkaEndpoint;
 use super::context::OtherTopics;
-use super::depth_history::read_depth_history;
 use super::discovery::{count_failure_topics, count_topics, discover_topics};
+use super::earlier_depths::read_earlier_depths;
 use super::ledger::{DeadLetterTopic, LedgerStatus};
 use super::ledger_state::{admin_commands, needs_administrator, to_ledger_state};
 use super::queue::OpenTopic;
 use super::transfer::KafkaTransfer;
 use super::writer::{TopicWriter, open_room};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{
+use crate::address_guard::AddressGuard;
+use crate::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DeadLetterTopics,
     DiscoveredQueue, EarlierDepth, LedgerState, ListedQueue, LoggedMessage, OpenOptions, QueueLock,
     QueueObserver, QueueWriter, RecordedReopening, ReopenOutcome, ScanError, Transfer, unless_missing,
 };
-use crate::brokers::unneeded_lock::without_lock;
+use crate::unneeded_lock::without_lock;
 
 /// How long a check searches for the oldest dead letter, which can follow many records of other groups.
 const EXPIRY_CHECK_TIME: Duration = Duration::from_secs(10);
 
 /// Clones share their connections and their counts. A new client reads a dead-letter topic again to count it.
 #[derive(Clone)]
-pub(crate) struct Kafka {
+pub struct Kafka {
     cluster: Arc<ClusterView>,
 }
 
 impl Kafka {
-    pub(crate) fn new(
-        endpoint: impl Into<Arc<KafkaEndpoint>>,
-        options: KafkaOptions,
-        guard: AddressGuard,
-    ) -> Self {
+    pub fn new(endpoint: impl Into<Arc<KafkaEndpoint>>, options: KafkaOptions, guard: AddressGuard) -> Self {
         let client = KafkaClient::new(Arc::unwrap_or_clone(endpoint.into()), guard);
         Self { cluster: Arc::new(ClusterView::new(client, options)) }
     }
 
-    pub(crate) fn client(
+    pub fn client(
         endpoint: impl Into<Arc<KafkaEndpoint>>,
         options: KafkaOptions,
         guard: AddressGuard,
@@ -62,11 +58,11 @@ impl Kafka {
         Arc::new(Self::new(endpoint, options, guard))
     }
 
-    pub(crate) fn dead_letter_topic(&self, name: &str) -> Arc<DeadLetterTopic> {
+    pub fn dead_letter_topic(&self, name: &str) -> Arc<DeadLetterTopic> {
         self.cluster.dead_letter_topic(name)
     }
 
-    pub(crate) fn audit_topic(&self, name: &str) -> AuditTopic {
+    pub fn audit_topic(&self, name: &str) -> AuditTopic {
         AuditTopic::new(self.cluster.clone(), name)
     }
 
@@ -163,7 +159,7 @@ impl Broker for Kafka {
         _: &'a str,
         topic: &'a str,
     ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
-        Box::pin(async move { read_depth_history(&self.dead_letter_topic(topic)).await })
+        Box::pin(async move { read_earlier_depths(&self.dead_letter_topic(topic)).await })
     }
 
     fn has_queue<'a>(&'a self, _: &'a str, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {

@@ -16,7 +16,7 @@ use super::groups::GroupFinder;
 use super::ledger::{DeadLetterTopic, DeadLetterTopics, LEDGER_SUFFIX};
 use super::registry::SchemaReader;
 use super::target_consumers::FollowedTargets;
-use crate::brokers::interface::{BrokerError, ClientActivity};
+use crate::interface::{BrokerError, ClientActivity};
 
 /// The minimum time over which the rate of a topic's producers is measured.
 const RATE_INTERVAL: Duration = Duration::from_secs(5);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::exits::QueueDepth;
 use redrive_replay::kafka::topic::ReadingGroup;
 use redrive_replay::plan::settings::RunSettings;
@@ -12,9 +12,7 @@ use super::cluster_view::ClusterView;
 use super::plan_check::KafkaPlanCheck;
 use super::queue::TopicContext;
 use super::record_logs::WorkTopics;
-use crate::brokers::interface::{
-    BrokerError, CountedQueue, PlanCheck, QueueSurroundings, RecordLogs, ScanError,
-};
+use crate::interface::{BrokerError, CountedQueue, PlanCheck, QueueSurroundings, RecordLogs, ScanError};
 
 pub(super) struct OtherTopics(pub(super) Arc<ClusterView>);
 

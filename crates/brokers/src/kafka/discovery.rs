@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::cluster_view::ClusterView;
 use super::ledger::LEDGER_SUFFIX;
-use crate::brokers::interface::{BrokerError, DiscoveredQueue};
+use crate::interface::{BrokerError, DiscoveredQueue};
 
 /// The first count of a dead-letter topic reads it, and holds some megabytes.
 const PARALLEL_COUNTS: usize = 4;

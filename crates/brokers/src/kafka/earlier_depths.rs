@@ -1,15 +1,15 @@
 //! The earlier depths of a dead-letter topic, from the timestamps of its records.
 
 use jiff::Timestamp;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::framework::FrameworkTable;
 use redrive_replay::inspection::depth_trend::trend_ages;
 
 use super::ledger::DeadLetterTopic;
-use crate::brokers::interface::{BrokerError, EarlierDepth};
+use crate::interface::{BrokerError, EarlierDepth};
 
 /// Counts only the records that are still unsettled. Empty if the writer of the newest records copies the timestamps of
 /// the failed ones, because those don't show when a record has arrived.
-pub(super) async fn read_depth_history(topic: &DeadLetterTopic) -> Result<Vec<EarlierDepth>, BrokerError> {
+pub(super) async fn read_earlier_depths(topic: &DeadLetterTopic) -> Result<Vec<EarlierDepth>, BrokerError> {
     let snapshot = topic.snapshot().await?;
     let records = snapshot.find_records().await?;
     let mut newest = snapshot.read(records.last_of_partitions());

@@ -9,7 +9,7 @@ use redrive_replay::kafka::topic::{GroupPosition, ReadingGroup, ReadingGroups};
 use tokio::time::Instant;
 
 use super::client::{Group, GroupList, KafkaClient, OffsetRanges, Offsets, Topic};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 const PARALLEL_REQUESTS: usize = 16;
 const DESCRIBED_TOGETHER: usize = 500;

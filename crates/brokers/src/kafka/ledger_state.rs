@@ -5,7 +5,7 @@ use redrive_topology::formatting::shell_word;
 
 use super::config::KafkaEndpoint;
 use super::ledger::{LEDGER_CONFIGS, LedgerAccess, LedgerStatus};
-use crate::brokers::interface::LedgerState;
+use crate::interface::LedgerState;
 
 pub(super) fn needs_administrator(status: &LedgerStatus) -> bool {
     matches!(
@@ -66,7 +66,7 @@ pub(super) fn admin_commands(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::brokers::kafka::config::ClientConfig;
+    use crate::kafka::config::ClientConfig;
 
     #[test]
     fn administrator_creates_a_ledger_that_is_as_durable_as_the_dead_letters() {

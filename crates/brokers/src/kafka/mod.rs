@@ -5,14 +5,14 @@
 
 mod audit_topic;
 mod broker;
-pub(crate) mod client;
+pub mod client;
 mod cluster_view;
-pub(crate) mod config;
+pub mod config;
 mod context;
-mod depth_history;
 mod discovery;
+mod earlier_depths;
 mod groups;
-pub(crate) mod ledger;
+pub mod ledger;
 mod ledger_state;
 mod placement;
 mod plan_check;
@@ -21,11 +21,11 @@ pub(crate) mod record_logs;
 mod registry;
 mod retry_topics;
 mod returns;
-pub(crate) mod session;
+pub mod session;
 mod target_consumers;
 mod target_watch;
 mod transfer;
 mod writer;
 
-pub(crate) use self::broker::Kafka;
-pub(crate) use super::kafka_options::KafkaOptions;
+pub use self::broker::Kafka;
+pub use super::kafka_options::KafkaOptions;

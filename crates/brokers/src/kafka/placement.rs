@@ -4,13 +4,13 @@
 use std::collections::HashMap;
 
 use futures::future::BoxFuture;
-use redrive_replay::kafka::record::RecordSource;
-use redrive_replay::message::Outgoing;
+use redrive_dead_letter::kafka::record::RecordSource;
+use redrive_dead_letter::message::Outgoing;
 use tokio::sync::Mutex;
 
 use super::client::KafkaClient;
 use super::session::RecordPlacement;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 pub(super) struct RecordedPartitions {
     client: KafkaClient,

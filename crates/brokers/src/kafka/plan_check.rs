@@ -12,8 +12,8 @@ use redrive_topology::finding_code::FindingCode;
 
 use super::cluster_view::ClusterView;
 use super::target_watch::{KafkaTargetReader, TopicWatch};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::polled_target::{PolledCheck, check_target_name};
+use crate::interface::BrokerError;
+use crate::polled_target::{PolledCheck, check_target_name};
 
 pub(super) type KafkaPlanCheck = PolledCheck<KafkaTargetReader>;
 

@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
 use jiff::Timestamp;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCounts, ReadCoverage};
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::plan::settings::RunSettings;
@@ -13,7 +13,7 @@ use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
 
 use super::ledger::{DeadLetterTopic, LedgerError, TopicSnapshot};
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult,
     RecordLogs, ScanError, ScanSink,
 };
@@ -24,7 +24,7 @@ const MAX_COUNTED_BEYOND_LIMIT: u64 = 100_000;
 const MAX_COUNTED_BEYOND_SCOPE: u64 = 2_000;
 
 /// What a reader must know about the other topics.
-pub(crate) trait TopicContext: Send + Sync {
+pub trait TopicContext: Send + Sync {
     fn with_routes<'a>(
         &'a self,
         topic: &'a str,

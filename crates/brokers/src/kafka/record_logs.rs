@@ -12,7 +12,7 @@ use redrive_replay::keys::LogRange;
 use super::client::{OffsetRanges, Operation, Topic};
 use super::cluster_view::ClusterView;
 use super::retry_topics::list_retry_topics;
-use crate::brokers::interface::{BrokerError, RecordLogs, RecordVisitor};
+use crate::interface::{BrokerError, RecordLogs, RecordVisitor};
 
 pub(super) struct WorkTopics {
     cluster: Arc<ClusterView>,

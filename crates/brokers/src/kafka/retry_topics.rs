@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use redrive_dead_letter::kafka::delayed_retries::DelayedRetryTopics;
 use redrive_replay::exits::ExitQuery;
-use redrive_replay::kafka::delayed_retries::DelayedRetryTopics;
 use redrive_replay::kafka::topic::find_retry_topics;
 
 use super::cluster_view::ClusterView;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The newest offsets of the dead-letter topic, in all partitions together.
 const SAMPLED_OFFSETS: i64 = 1_000;
@@ -69,10 +69,10 @@ mod on_kafka {
     use redrive_testkit::kafka::{Kafka, TestRecord};
 
     use super::*;
-    use crate::brokers::address_guard::AddressGuard;
-    use crate::brokers::kafka::KafkaOptions;
-    use crate::brokers::kafka::client::KafkaClient;
-    use crate::brokers::kafka::config::ClientConfig;
+    use crate::address_guard::AddressGuard;
+    use crate::kafka::KafkaOptions;
+    use crate::kafka::client::KafkaClient;
+    use crate::kafka::config::ClientConfig;
 
     #[tokio::test]
     async fn dead_letters_show_the_retry_topics_that_quarkus_names_after_its_channel() {

@@ -1,11 +1,11 @@
 //! Reads the records that arrive in a dead-letter topic during a run.
 
-use redrive_replay::dead_letter::rewrite::last_replay;
-use redrive_replay::kafka::record::RecordSource;
+use redrive_dead_letter::kafka::record::RecordSource;
+use redrive_dead_letter::rewrite::last_replay;
 use redrive_replay::kafka::topic::CopyId;
 
 use super::client::{KafkaClient, OffsetAt, OffsetRanges, Offsets};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// A read skips earlier arrivals. Only the last copies of a partition can lack a commit.
 const MAX_RECORDS_PER_PARTITION: i64 = 500;

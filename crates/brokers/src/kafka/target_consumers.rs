@@ -5,13 +5,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use redrive_replay::dead_letter::rewrite::header;
-use redrive_replay::kafka::is_same_group;
-use redrive_replay::kafka::record::RecordSource;
+use redrive_dead_letter::kafka::record::RecordSource;
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::rewrite::header;
+use redrive_dead_letter::topic_names::is_same_group;
 use redrive_replay::kafka::topic::{
     CopyId, FirstCopy, FirstCopyStep, GroupTerm, MovedCopies, ReadingGroup, ReadingGroups, TargetRequest,
 };
-use redrive_replay::message::Outgoing;
 use redrive_replay::results::progress::QueuePosition;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::Instant;
@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use super::client::{KafkaClient, Written};
 use super::groups::GroupFinder;
 use super::returns::ReturnReader;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// Consumers commit much less often than a run checks its target.
 pub(super) const READ_INTERVAL: Duration = Duration::from_millis(500);
@@ -30,7 +30,7 @@ const MAX_FAILED_GROUPS: usize = 8;
 
 /// The targets of all runs, by replay and topic. A session also publishes the records of other parts of a joint run.
 #[derive(Default)]
-pub(crate) struct FollowedTargets(Mutex<HashMap<(String, String), Weak<TargetConsumers>>>);
+pub struct FollowedTargets(Mutex<HashMap<(String, String), Weak<TargetConsumers>>>);
 
 impl FollowedTargets {
     /// Parts with the same name and target share the first entry, because their records can't be told apart.

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::exits::{ExitQuery, TargetExit, TargetUse};
 use redrive_replay::kafka::topic::{TopicLookup, list_topic_exits, originals_problem};
-use redrive_replay::message::Outgoing;
-use redrive_replay::words::BrokerWords;
 
 use super::cluster_view::ClusterView;
 use super::retry_topics::list_retry_topics;
-use crate::brokers::interface::{BrokerError, Capabilities};
-use crate::brokers::polled_target::{PolledWatch, TargetReader};
+use crate::interface::{BrokerError, Capabilities};
+use crate::polled_target::{PolledWatch, TargetReader};
 
 pub(super) type TopicWatch = PolledWatch<KafkaTargetReader>;
 

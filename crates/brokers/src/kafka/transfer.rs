@@ -3,11 +3,11 @@
 use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::kafka::record::{record_size, smallest_size};
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
 use redrive_replay::exits::{RunDepth, TargetPermit, TargetUse};
-use redrive_replay::kafka::record::{record_size, smallest_size};
 use redrive_replay::kafka::topic::TargetRequest;
-use redrive_replay::message::Outgoing;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
 use redrive_replay::selection::end_offsets::EndOffsets;
@@ -23,7 +23,7 @@ use super::returns::ReturnReader;
 use super::session::{KafkaSession, SessionSetup};
 use super::target_consumers::{READ_INTERVAL, RiskReport, TargetConsumers};
 use super::target_watch::TopicWatch;
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, ExitWatch, SessionOutput, TargetCheck, TargetReport, Transfer, TransferFacts,
     TransferSession,
 };

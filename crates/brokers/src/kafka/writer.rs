@@ -3,19 +3,19 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::kafka::record::{NewRecord, RecordSource, smallest_size};
+use redrive_dead_letter::message::Message;
 use redrive_replay::exits::ExitQuery;
-use redrive_replay::kafka::record::{NewRecord, RecordSource, smallest_size};
 use redrive_replay::kafka::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
-use redrive_replay::message::Message;
 
 use super::client::{KafkaClient, Operation, PendingRecord, ProduceError, RecordProducer};
 use super::cluster_view::ClusterView;
 use super::ledger::OffsetSet;
 use super::target_watch::TopicWatch;
-use crate::brokers::interface::{
+use crate::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueRoom, QueueWriteError, QueueWriter, WriteOutcome,
 };
-use crate::brokers::unneeded_lock::OpeningRoom;
+use crate::unneeded_lock::OpeningRoom;
 
 pub(super) struct TopicWriter {
     client: KafkaClient,

@@ -6,8 +6,8 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::log::{BATCH_MESSAGES, DeadLetterLog, LogBatch};
-use crate::brokers::channel::EmulatedChannel;
-use crate::brokers::interface::{ScanError, SessionOutput};
+use crate::channel::EmulatedChannel;
+use crate::interface::{ScanError, SessionOutput};
 
 pub(super) struct LogConsumer<L: DeadLetterLog> {
     pub(super) log: Arc<L>,

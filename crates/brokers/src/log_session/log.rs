@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::message::Message;
 use redrive_replay::engine::Tag;
-use redrive_replay::message::Message;
 
-use crate::brokers::interface::{BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError};
+use crate::interface::{BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError};
 
 /// A claim that is not renewed for this long has expired.
 pub(crate) const CLAIM_LEASE: Duration = Duration::from_secs(12);

@@ -8,9 +8,7 @@ use tokio::sync::mpsc;
 
 use super::log::{BATCH_MESSAGES, DeadLetterLog, LogAnswer, PendingAnswer};
 use super::slow_call::report_wait;
-use crate::brokers::interface::{
-    BrokerError, PendingPublish, Published, ScanError, SessionOutput, SessionSignal,
-};
+use crate::interface::{BrokerError, PendingPublish, Published, ScanError, SessionOutput, SessionSignal};
 
 /// The engine's window limits how many of these wait.
 pub(super) type QueuedPublish = (Tag, Arc<PendingPublish>);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::brokers::interface::{SessionOutput, SessionSignal};
+use crate::interface::{SessionOutput, SessionSignal};
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, try_join_all};
-use redrive_replay::nats::format::desired::StreamRole;
-use redrive_replay::nats::format::sizes::MIN_BYTES;
-use redrive_replay::nats::format::{
+use redrive_dead_letter::nats::format::desired::StreamRole;
+use redrive_dead_letter::nats::format::sizes::MIN_BYTES;
+use redrive_dead_letter::nats::format::{
     NatsHeaders, NewStreamMessage, StreamConfig, StreamDiscard, StreamRetention,
 };
 use sha2::{Digest as _, Sha256};
@@ -13,11 +13,11 @@ use tokio::sync::Mutex;
 
 use super::client::{NatsClient, NatsError, NatsErrorKind};
 use super::streams::sizes::{read_account, read_room};
-use crate::brokers::interface::{ALL_KEYS, RecordStream, RecordStreamError};
+use crate::interface::{ALL_KEYS, RecordStream, RecordStreamError};
 
 const MAX_UNCONFIRMED: usize = 256;
 
-pub(in crate::brokers) struct NatsAuditStream {
+pub(crate) struct NatsAuditStream {
     client: NatsClient,
     name: String,
     /// False until the stream is checked, and again after an error.
@@ -32,7 +32,7 @@ pub(in crate::brokers) struct NatsAuditStream {
 struct UnfitAuditStream(String);
 
 impl NatsAuditStream {
-    pub(in crate::brokers) fn new(client: NatsClient, name: &str) -> Self {
+    pub(crate) fn new(client: NatsClient, name: &str) -> Self {
         Self { client, name: name.to_owned(), is_prepared: Mutex::default() }
     }
 

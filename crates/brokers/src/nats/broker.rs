@@ -16,20 +16,20 @@ use super::queue::NatsQueue;
 use super::room::open_room;
 use super::transfer::NatsTransfer;
 use super::writer::NatsWriter;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{
+use crate::address_guard::AddressGuard;
+use crate::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
 };
-use crate::brokers::unneeded_lock::without_lock;
+use crate::unneeded_lock::without_lock;
 
-pub(crate) struct Nats {
+pub struct Nats {
     client: NatsClient,
     collector: NatsCollector,
 }
 
 impl Nats {
-    pub(crate) fn client(endpoint: impl Into<Arc<NatsEndpoint>>, guard: AddressGuard) -> Arc<dyn Broker> {
+    pub fn client(endpoint: impl Into<Arc<NatsEndpoint>>, guard: AddressGuard) -> Arc<dyn Broker> {
         let client = NatsClient::new(endpoint.into(), guard);
         Arc::new(Self { collector: NatsCollector::new(client.clone()), client })
     }

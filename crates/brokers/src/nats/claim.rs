@@ -7,15 +7,15 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use redrive_replay::nats::format::{ConsumerInfo, NatsTime};
+use redrive_dead_letter::nats::format::{ConsumerInfo, NatsTime};
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep};
 
 use super::client::{NatsError, NatsErrorKind};
 use super::dead_letters::DeadLetterStream;
-use crate::brokers::interface::{BrokerError, ScanError};
-use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
+use crate::interface::{BrokerError, ScanError};
+use crate::log_session::{CLAIM_LEASE, POLL_INTERVAL};
 
 pub(super) const APPLICATION_FILTER: &str = "redrive.claim";
 pub(super) const CONSUMER: &str = "redrive-replay";

@@ -6,8 +6,8 @@ use std::fmt;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use nkeys::{KeyPair, KeyPairType};
 
-use crate::brokers::nats_url::NatsUrlLogin;
-use crate::brokers::rabbitmq::EndpointError;
+use crate::nats_url::NatsUrlLogin;
+use crate::rabbitmq::EndpointError;
 
 const MAX_USER_LENGTH: usize = 100;
 

@@ -1,17 +1,17 @@
 //! The stream with the dead letters of one consumer, or an application's own stream of dead letters.
 
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::nats::format::desired::OWNER_KEY;
+use redrive_dead_letter::nats::format::{ConsumerName, StoredMessage, StreamInfo, check_name};
 use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::inspection::fill_level::QueueUsage;
-use redrive_replay::message::Message;
-use redrive_replay::nats::format::desired::OWNER_KEY;
-use redrive_replay::nats::format::{ConsumerName, StoredMessage, StreamInfo, check_name};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
-use crate::brokers::interface::{BrokerError, DeadLetterCollector, PipelineOwner, unless_missing};
+use crate::interface::{BrokerError, DeadLetterCollector, PipelineOwner, unless_missing};
 
 #[derive(Clone)]
 pub(super) struct DeadLetterStream {

@@ -1,15 +1,15 @@
 //! Lists the dead-letter queues, and the application's durable consumers.
 
 use futures::{StreamExt, TryStreamExt, stream};
+use redrive_dead_letter::broker_rules::SubjectRoute;
+use redrive_dead_letter::nats::format::desired::{OWNER_KEY, QUEUE_KEY};
+use redrive_dead_letter::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
 use redrive_replay::kafka::topic::is_dead_letter_name;
-use redrive_replay::nats::format::desired::{OWNER_KEY, QUEUE_KEY};
-use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
-use redrive_replay::nats::origin::SubjectRoute;
 
 use super::client::{NatsClient, NatsErrorKind};
 use super::collector::NatsCollector;
 use super::dead_letters::{CollectedStream, DeadLetterStream};
-use crate::brokers::interface::{BrokerError, ClientActivity, DiscoveredQueue, unless_missing};
+use crate::interface::{BrokerError, ClientActivity, DiscoveredQueue, unless_missing};
 
 /// The lookup of a dead-letter queue collects its failures, which holds a batch of messages.
 const PARALLEL_LOOKUPS: usize = 4;

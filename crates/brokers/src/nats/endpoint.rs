@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use redrive_replay::nats::format::is_literal_subject;
+use redrive_dead_letter::nats::format::is_literal_subject;
 use sha2::{Digest as _, Sha256};
 
 use super::credentials::{NatsCredentials, NatsSecretKeys};
-use crate::brokers::nats_url::{NatsUrl, format_nats_url, format_servers};
-use crate::brokers::rabbitmq::EndpointError;
-use crate::brokers::rabbitmq::connection::{
-    BrokerAddress, ClientCertificate, hash_fields, parse_ca, parse_identity,
-};
+use crate::nats_url::{NatsUrl, format_nats_url, format_servers};
+use crate::rabbitmq::EndpointError;
+use crate::rabbitmq::connection::{BrokerAddress, ClientCertificate, hash_fields, parse_ca, parse_identity};
 
 const KEYS: [&str; 11] = [
     "url",
@@ -28,8 +26,8 @@ const KEYS: [&str; 11] = [
 ];
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct NatsEndpoint {
-    pub(crate) servers: Vec<BrokerAddress>,
+pub struct NatsEndpoint {
+    pub servers: Vec<BrokerAddress>,
     pub(super) credentials: NatsCredentials,
     /// The only authorities to trust. `None` trusts the system's.
     pub(super) ca: Option<Vec<u8>>,
@@ -43,7 +41,7 @@ pub(crate) struct NatsEndpoint {
 
 impl NatsEndpoint {
     /// Other keys are ignored, because the application may share the Secret.
-    pub(crate) fn from_secret(data: &BTreeMap<String, Vec<u8>>) -> Result<Self, EndpointError> {
+    pub fn from_secret(data: &BTreeMap<String, Vec<u8>>) -> Result<Self, EndpointError> {
         let keys = NatsSecretKeys(data);
         let url = NatsUrl::parse(keys.text("url")?.unwrap_or_default())?;
         let inbox_prefix = keys.text("inboxPrefix")?.unwrap_or("_INBOX");
@@ -67,13 +65,13 @@ impl NatsEndpoint {
         })
     }
 
-    #[cfg(all(test, feature = "service-tests"))]
-    pub(crate) fn from_url(url: &str) -> Result<Self, EndpointError> {
+    #[cfg(any(test, feature = "test-util"))]
+    pub fn from_url(url: &str) -> Result<Self, EndpointError> {
         Self::from_secret(&BTreeMap::from([("url".to_owned(), url.into())]))
     }
 
     /// The data from which [`Self::from_secret`] makes an equal endpoint.
-    pub(crate) fn to_secret(&self) -> BTreeMap<String, Vec<u8>> {
+    pub fn to_secret(&self) -> BTreeMap<String, Vec<u8>> {
         self.secret.clone()
     }
 
@@ -83,15 +81,15 @@ impl NatsEndpoint {
         has_setting || self.servers.iter().any(|server| server.tls)
     }
 
-    pub(crate) fn address(&self) -> String {
+    pub fn address(&self) -> String {
         format_servers(&self.servers)
     }
 
-    pub(crate) fn url(&self) -> String {
+    pub fn url(&self) -> String {
         format_nats_url(&self.servers)
     }
 
-    pub(crate) fn user(&self) -> String {
+    pub fn user(&self) -> String {
         match (&self.credentials, &self.identity) {
             (NatsCredentials::Anonymous, Some(_)) => "certificate".to_owned(),
             (credentials, _) => credentials.user().to_owned(),
@@ -99,12 +97,12 @@ impl NatsEndpoint {
     }
 
     /// Equal only for equal endpoints.
-    pub(crate) fn fingerprint(&self) -> String {
+    pub fn fingerprint(&self) -> String {
         hash_fields(self.secret.iter().flat_map(|(key, value)| [key.as_bytes(), value]))
     }
 
     /// It covers no credentials, so a status may show it.
-    pub(crate) fn address_hash(&self) -> String {
+    pub fn address_hash(&self) -> String {
         format!("{:x}", Sha256::digest(self.url()))
     }
 }

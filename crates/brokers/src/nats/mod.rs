@@ -11,7 +11,7 @@ mod collector;
 mod credentials;
 mod dead_letters;
 mod discovery;
-pub(crate) mod endpoint;
+pub mod endpoint;
 mod plan_check;
 mod position;
 mod queue;
@@ -23,4 +23,4 @@ mod target_watch;
 mod transfer;
 mod writer;
 
-pub(crate) use self::broker::Nats;
+pub use self::broker::Nats;

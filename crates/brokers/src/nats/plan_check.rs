@@ -1,6 +1,6 @@
 //! Checks the consumer and the stream that a run touches, for its plan and again before its start.
 
-use redrive_replay::nats::format::{ConsumerInfo, StreamInfo, StreamRetention};
+use redrive_dead_letter::nats::format::{ConsumerInfo, StreamInfo, StreamRetention};
 use redrive_replay::nats::target::ConsumerRequest;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::NamedSetting;
@@ -12,8 +12,8 @@ use super::client::NatsClient;
 use super::collector::NatsCollector;
 use super::dead_letters::DeadLetterStream;
 use super::target_watch::NatsTargetReader;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::polled_target::{PolledCheck, PolledWatch};
+use crate::interface::BrokerError;
+use crate::polled_target::{PolledCheck, PolledWatch};
 
 pub(super) type NatsPlanCheck = PolledCheck<NatsTargetReader>;
 

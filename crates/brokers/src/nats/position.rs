@@ -1,11 +1,11 @@
 //! How far the clients of a consumer have got.
 
-use redrive_replay::nats::format::ConsumerName;
+use redrive_dead_letter::nats::format::ConsumerName;
 use redrive_replay::results::progress::{QueueOrder, QueuePosition};
 
 use super::client::NatsClient;
 use super::discovery::describe_consumer;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 pub(super) async fn read_position(client: &NatsClient, queue: &str) -> Result<QueuePosition, BrokerError> {
     let Ok(name) = ConsumerName::from_work_queue(queue) else { return Ok(QueuePosition::default()) };

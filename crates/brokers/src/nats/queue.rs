@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_dead_letter::broker_rules::SubjectRoute;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::vhost_routes::VhostRoutes;
 use redrive_replay::inspection::coverage::ReadCounts;
-use redrive_replay::nats::origin::SubjectRoute;
 use redrive_replay::plan::settings::RunSettings;
 use tokio_util::sync::CancellationToken;
 
@@ -14,7 +14,7 @@ use super::dead_letters::{CollectedStream, DeadLetterStream};
 use super::discovery::list_subject_routes;
 use super::plan_check::NatsPlanCheck;
 use super::reader::SequenceReader;
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult, ScanError, ScanSink,
     unless_missing,
 };

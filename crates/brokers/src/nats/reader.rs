@@ -1,10 +1,10 @@
 //! Reads a stream by sequence, with several requests in flight. A read creates no consumer and changes nothing.
 
 use futures::future::try_join_all;
-use redrive_replay::nats::format::{StoredMessage, StreamState};
+use redrive_dead_letter::nats::format::{StoredMessage, StreamState};
 
 use super::dead_letters::DeadLetterStream;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 const MAX_REQUESTS: u64 = 128;
 

@@ -1,13 +1,13 @@
 //! How many messages of a restore fit into a dead-letter queue.
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::nats::format::StreamInfo;
+use redrive_dead_letter::nats::format::desired::lossy_settings;
 use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
-use redrive_replay::nats::format::StreamInfo;
-use redrive_replay::nats::format::desired::lossy_settings;
 
 use super::dead_letters::DeadLetterStream;
-use crate::brokers::interface::{BrokerError, QueueRoom};
-use crate::brokers::unneeded_lock::OpeningRoom;
+use crate::interface::{BrokerError, QueueRoom};
+use crate::unneeded_lock::OpeningRoom;
 
 /// A writer needs no lock: readers hold no messages, and a full queue refuses new ones.
 pub(super) fn open_room(stream: DeadLetterStream, _: ExitQuery) -> OpeningRoom {

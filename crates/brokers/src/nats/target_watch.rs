@@ -4,24 +4,24 @@ use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::nats::format::desired::{REPLAY_SUBJECT_KEY, captures_republished};
+use redrive_dead_letter::nats::format::{ConsumerName, StreamInfo, StreamRetention};
+use redrive_dead_letter::nats::outgoing::{OutgoingSubjects, subject_and_size};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::exits::{ExitBuilder, ExitQuery, TargetExit};
-use redrive_replay::message::Outgoing;
-use redrive_replay::nats::format::desired::{REPLAY_SUBJECT_KEY, captures_republished};
-use redrive_replay::nats::format::{ConsumerName, StreamInfo, StreamRetention};
-use redrive_replay::nats::outgoing::{OutgoingSubjects, subject_and_size};
 use redrive_replay::nats::target::{
     ApplicationDlq, ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
     find_settled_sequence, list_other_receivers,
 };
-use redrive_replay::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
 use tokio::time::Instant;
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
 use super::dead_letters::DeadLetterStream;
-use crate::brokers::interface::{BrokerError, Capabilities, DeadLetterCollector};
-use crate::brokers::polled_target::{REFRESH_INTERVAL, TargetReader};
+use crate::interface::{BrokerError, Capabilities, DeadLetterCollector};
+use crate::polled_target::{REFRESH_INTERVAL, TargetReader};
 
 #[derive(Clone)]
 pub(super) enum ConsumerLookup {

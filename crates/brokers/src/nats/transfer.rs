@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
 use redrive_replay::exits::{RunDepth, TargetPermit};
-use redrive_replay::message::Outgoing;
 use redrive_replay::nats::target::ConsumerTarget;
 use redrive_replay::plan::settings::RunSettings;
 use tokio::time::Instant;
@@ -16,11 +16,11 @@ use super::client::NatsClient;
 use super::plan_check::NatsPlanCheck;
 use super::session::NatsSessionSetup;
 use super::target_watch::{ConsumerLookup, NatsTargetReader};
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, ExitWatch, SessionOutput, TargetCheck, TargetReport, Transfer, TransferFacts,
     TransferSession,
 };
-use crate::brokers::polled_target::{PolledWatch, REFRESH_INTERVAL};
+use crate::polled_target::{PolledWatch, REFRESH_INTERVAL};
 
 pub(super) struct NatsTransfer {
     setup: NatsSessionSetup,

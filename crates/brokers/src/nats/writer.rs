@@ -1,12 +1,12 @@
 //! Appends the messages of a restore to a dead-letter queue.
 
 use futures::future::{BoxFuture, join_all};
-use redrive_replay::message::Message;
-use redrive_replay::nats::format::{NewStreamMessage, PublishRefusal, StreamConfig, StreamState};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::nats::format::{NewStreamMessage, PublishRefusal, StreamConfig, StreamState};
 
 use super::client::{NatsError, NatsErrorKind, PendingAck};
 use super::dead_letters::DeadLetterStream;
-use crate::brokers::interface::{
+use crate::interface::{
     AppendedMessage, BatchReceipt, BrokerError, ContentRefusal, QueueWriteError, QueueWriter, WriteOutcome,
 };
 

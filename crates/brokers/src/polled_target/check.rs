@@ -12,26 +12,26 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::watch::{PolledWatch, TargetReader};
-use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
+use crate::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
 
 type OutgoingCheck<T> = Box<dyn Fn(&OutgoingMessages) -> Vec<T> + Send + Sync>;
 
-pub(in crate::brokers) struct PolledCheck<R: TargetReader> {
-    pub(in crate::brokers) facts: PlanFacts,
+pub(crate) struct PolledCheck<R: TargetReader> {
+    pub facts: PlanFacts,
     /// `None` for a discard that keeps no originals.
-    pub(in crate::brokers) watch: Option<PolledWatch<R>>,
+    pub watch: Option<PolledWatch<R>>,
     /// The findings that don't depend on the messages.
-    pub(in crate::brokers) general: Vec<Finding>,
+    pub general: Vec<Finding>,
     /// Makes the other findings. It gets no messages before the queue is read.
-    pub(in crate::brokers) check_messages: OutgoingCheck<Finding>,
+    pub check_messages: OutgoingCheck<Finding>,
     /// Lists the exits behind those findings, if a run compares the routes of failures with its plan.
-    pub(in crate::brokers) list_exits: Option<OutgoingCheck<TargetExit>>,
-    pub(in crate::brokers) leased_failure_time: Option<Duration>,
+    pub list_exits: Option<OutgoingCheck<TargetExit>>,
+    pub leased_failure_time: Option<Duration>,
 }
 
 impl<R: TargetReader> PolledCheck<R> {
     /// `origin` is a finding about the replayed queue. An error forbids its read.
-    pub(in crate::brokers) fn new(ready: Option<u64>, origin: Option<Finding>) -> Self {
+    pub(crate) fn new(ready: Option<u64>, origin: Option<Finding>) -> Self {
         let is_refused = origin.as_ref().is_some_and(Finding::is_error);
         Self {
             facts: PlanFacts { ready, is_refused, ..PlanFacts::default() },
@@ -44,12 +44,12 @@ impl<R: TargetReader> PolledCheck<R> {
     }
 
     /// Why the run must not start.
-    pub(in crate::brokers) fn refusal(&self) -> Option<String> {
+    pub(crate) fn refusal(&self) -> Option<String> {
         let errors = self.list_findings(&OutgoingMessages::default()).into_iter().filter(Finding::is_error);
         errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
     }
 
-    pub(in crate::brokers) fn to_transfer_facts(&self, settings: &RunSettings) -> TransferFacts {
+    pub(crate) fn to_transfer_facts(&self, settings: &RunSettings) -> TransferFacts {
         TransferFacts {
             subject: self.facts.subject.clone(),
             refusal: self.refusal(),
@@ -94,11 +94,7 @@ impl<R: TargetReader> PlanCheck for PolledCheck<R> {
 }
 
 /// `targets` names the objects that the `product` has instead of exchanges.
-pub(in crate::brokers) fn check_target_name(
-    settings: &RunSettings,
-    product: &str,
-    targets: &str,
-) -> Option<Finding> {
+pub(crate) fn check_target_name(settings: &RunSettings, product: &str, targets: &str) -> Option<Finding> {
     let to = settings.names.full_name(NamedSetting::TO);
     match &settings.target {
         ReplayTarget::Queue(queue) if *queue == settings.from => {

@@ -5,24 +5,24 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::exits::{
     ExitEffect, ExitQuery, OutgoingMessages, PaceRule, RunDepth, TargetExit, TargetExits, TargetPermit,
     UnverifiedExits,
 };
-use redrive_replay::message::Outgoing;
 use redrive_replay::plan::exit_findings::exit_findings;
-use redrive_replay::words::BrokerWords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use tokio::time::Instant;
 
-use crate::brokers::interface::{BrokerError, ExitWatch, QueueRoom};
+use crate::interface::{BrokerError, ExitWatch, QueueRoom};
 
 /// How long a read of the settings permits messages to move.
-pub(in crate::brokers) const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
+pub(crate) const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Reads one object of a broker, and knows which of its settings lose messages.
-pub(in crate::brokers) trait TargetReader: Send + Sync {
+pub(crate) trait TargetReader: Send + Sync {
     /// The object, or why it is unknown.
     type Lookup: Clone + Send;
 
@@ -48,9 +48,9 @@ pub(in crate::brokers) trait TargetReader: Send + Sync {
     }
 }
 
-pub(in crate::brokers) struct PolledWatch<R: TargetReader> {
-    pub(in crate::brokers) reader: R,
-    pub(in crate::brokers) query: ExitQuery,
+pub(crate) struct PolledWatch<R: TargetReader> {
+    pub reader: R,
+    pub query: ExitQuery,
     /// `None` for a discard.
     target: Option<String>,
     state: Mutex<PolledObjects<R::Lookup>>,
@@ -65,7 +65,7 @@ struct PolledObjects<L> {
 }
 
 impl<R: TargetReader> PolledWatch<R> {
-    pub(in crate::brokers) async fn start(reader: R, query: ExitQuery) -> Result<Self, BrokerError> {
+    pub(crate) async fn start(reader: R, query: ExitQuery) -> Result<Self, BrokerError> {
         let target = query.target.only_queue(&[]);
         let state = PolledObjects {
             lookups: BTreeMap::new(),
@@ -83,31 +83,27 @@ impl<R: TargetReader> PolledWatch<R> {
         self.state.lock()
     }
 
-    pub(in crate::brokers) fn add_delay_queue(&self, name: String, delay: Duration) {
+    pub(crate) fn add_delay_queue(&self, name: String, delay: Duration) {
         let exits = &mut self.state().exits;
         exits.delay += delay;
         exits.delay_queues.insert(name);
     }
 
-    pub(in crate::brokers) fn add_unverified(&self, cause: String) {
+    pub(crate) fn add_unverified(&self, cause: String) {
         self.state().unverified.add(cause);
     }
 
     /// A fact about an object, by the last read.
-    pub(in crate::brokers) fn find<T>(
-        &self,
-        name: &str,
-        fact: impl FnOnce(&R::Lookup) -> Option<T>,
-    ) -> Option<T> {
+    pub(crate) fn find<T>(&self, name: &str, fact: impl FnOnce(&R::Lookup) -> Option<T>) -> Option<T> {
         fact(self.state().lookups.get(name)?)
     }
 
     /// The target by the last read.
-    pub(in crate::brokers) fn target(&self) -> Option<R::Lookup> {
+    pub(crate) fn target(&self) -> Option<R::Lookup> {
         self.state().lookups.get(self.target.as_ref()?).cloned()
     }
 
-    pub(in crate::brokers) fn storage_problem(&self, name: &str) -> Option<&'static str> {
+    pub(crate) fn storage_problem(&self, name: &str) -> Option<&'static str> {
         self.find(name, |object| R::storage_problem(object, &self.query))
     }
 
@@ -115,16 +111,16 @@ impl<R: TargetReader> PolledWatch<R> {
         self.storage_problem(self.query.originals_queue.as_ref()?)
     }
 
-    pub(in crate::brokers) fn findings(&self) -> Vec<Finding> {
+    pub(crate) fn findings(&self) -> Vec<Finding> {
         let exits = self.current();
         exit_findings(&exits, &exits.to_permit())
     }
 
-    pub(in crate::brokers) fn is_outdated(&self) -> bool {
+    pub(crate) fn is_outdated(&self) -> bool {
         self.state().read_at.elapsed() >= REFRESH_INTERVAL
     }
 
-    pub(in crate::brokers) async fn current_permit(&self) -> Result<TargetPermit, BrokerError> {
+    pub(crate) async fn current_permit(&self) -> Result<TargetPermit, BrokerError> {
         if self.is_outdated() {
             self.refresh().await?;
         }

@@ -20,8 +20,8 @@ use super::frame_margin::{BrokerFrameMax, FrameMarginSocket};
 use super::http::{CONNECT_TIMEOUT, REQUEST_TIMEOUT};
 use super::refusal::{self, bounded};
 use super::tls;
-use crate::brokers::address_guard::{AddressGuard, AddressRefused};
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::address_guard::{AddressGuard, AddressRefused};
+use crate::interface::{BrokerError, ReplyCode};
 
 /// How long a broker waits for the leader of a quorum queue before it answers a passive declaration
 /// with 0 messages and 0 consumers (`rabbit_quorum_queue:stat/1`, 4.0 to 4.3).
@@ -32,10 +32,10 @@ const CLOSING: Duration = Duration::from_secs(5);
 
 /// The AMQP reply codes that this module distinguishes.
 pub(super) mod code {
-    pub(in crate::brokers::rabbitmq) const ACCESS_REFUSED: u16 = 403;
-    pub(in crate::brokers::rabbitmq) const NOT_FOUND: u16 = 404;
+    pub(in crate::rabbitmq) const ACCESS_REFUSED: u16 = 403;
+    pub(in crate::rabbitmq) const NOT_FOUND: u16 = 404;
     pub(super) const NOT_ALLOWED: u16 = 530;
-    pub(in crate::brokers::rabbitmq) const INTERNAL_ERROR: u16 = 541;
+    pub(in crate::rabbitmq) const INTERNAL_ERROR: u16 = 541;
 }
 
 /// The largest frame of a connection. The client reserves room for 64 of them: half a MiB, instead of the 8 MiB of
@@ -124,7 +124,7 @@ pub(super) async fn connect_with(
 /// Once the broker has closed a channel, lapin 4.12 fails every later channel with that id, and repeats the old error.
 /// An existing queue would then seem missing. The broker never answers `channel.open` with a channel error, so this
 /// skips such ids. lapin 4.13.1 reuses them, but can't read deeply nested headers or publish properties with NUL.
-pub(crate) async fn open_channel(connection: &Connection) -> lapin::Result<Channel> {
+pub async fn open_channel(connection: &Connection) -> lapin::Result<Channel> {
     for _ in 0..connection.configuration().channel_max() {
         match connection.create_channel().await {
             Err(error) if error.is_amqp_soft_error() => {}
@@ -177,7 +177,7 @@ pub(super) async fn close_channel(channel: Option<Channel>) {
 }
 
 /// Closes a connection, and waits at most [`CLOSING`] for the broker's reply.
-pub(crate) async fn close(connection: &Connection) {
+pub async fn close(connection: &Connection) {
     if let Ok(Err(error)) = timeout(CLOSING, connection.close(200, "done".into())).await {
         tracing::debug!(%error, "the connection was closed already");
     }
@@ -214,7 +214,7 @@ pub(crate) async fn declare_passively(
 
 /// Declares a queue passively, and retries while zero counts may only mean that its leader is slow. The caller must set
 /// a timeout.
-pub(crate) async fn count(channel: &Channel, queue: ShortString) -> lapin::Result<PassiveDeclaration> {
+pub async fn count(channel: &Channel, queue: ShortString) -> lapin::Result<PassiveDeclaration> {
     loop {
         let asked = Instant::now();
         let declared = declare_passively(channel, queue.clone()).await?;

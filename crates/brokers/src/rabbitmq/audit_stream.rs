@@ -7,14 +7,14 @@ use futures::future::{BoxFuture, try_join_all};
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
-use redrive_replay::message::Message;
+use redrive_dead_letter::message::Message;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::{Endpoint, ReadingConnection, amqp, stream};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{ALL_KEYS, RecordStream, RecordStreamError};
+use crate::address_guard::AddressGuard;
+use crate::interface::{ALL_KEYS, RecordStream, RecordStreamError};
 
 const STREAM: &str = "redrive.audit";
 
@@ -28,9 +28,9 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone)]
 pub(crate) struct AuditStreamAddress {
     /// Its broker, and the user who may write there.
-    pub(crate) endpoint: Arc<Endpoint>,
+    pub endpoint: Arc<Endpoint>,
     /// Its vhost, which must exist.
-    pub(crate) vhost: String,
+    pub vhost: String,
 }
 
 impl AuditStreamAddress {

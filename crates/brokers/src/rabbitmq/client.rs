@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
-use redrive_replay::message::Message;
+use redrive_dead_letter::message::Message;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
 use redrive_topology::names::is_auxiliary_queue;
@@ -13,13 +13,13 @@ use super::queue_writer::ConfirmedWriter;
 use super::replay::scanner::Scanner;
 use super::replay::{self, AmqpTransfer, ReplayedQueue, WriterLock};
 use super::{Endpoint, Management, amqp};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{
+use crate::address_guard::AddressGuard;
+use crate::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
     EarlierDepth, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 
-pub(crate) struct RabbitMq {
+pub struct RabbitMq {
     endpoint: Arc<Endpoint>,
     guard: AddressGuard,
     /// Created with the first call that needs it, because that loads certificates.
@@ -28,7 +28,7 @@ pub(crate) struct RabbitMq {
 
 impl RabbitMq {
     /// Nothing is resolved or connected yet.
-    pub(crate) fn client(endpoint: Arc<Endpoint>, guard: AddressGuard) -> Arc<dyn Broker> {
+    pub fn client(endpoint: Arc<Endpoint>, guard: AddressGuard) -> Arc<dyn Broker> {
         Arc::new(Self { endpoint, guard, management: OnceLock::new() })
     }
 

@@ -10,7 +10,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
 
-use crate::brokers::interface::RefusedLogin;
+use crate::interface::RefusedLogin;
 
 /// Why a Secret does not describe a broker. Each message names the key and the value to write; none repeats a value
 /// that could be secret.
@@ -37,11 +37,7 @@ pub enum EndpointError {
 }
 
 impl EndpointError {
-    pub(in crate::brokers) fn invalid(
-        key: &'static str,
-        problem: &'static str,
-        advice: &'static str,
-    ) -> Self {
+    pub fn invalid(key: &'static str, problem: &'static str, advice: &'static str) -> Self {
         Self::Invalid { key, problem, advice }
     }
 }
@@ -216,7 +212,7 @@ impl Endpoint {
     }
 
     /// As [`Endpoint::new`]. An OAuth 2 access token replaces the user and the password.
-    pub(crate) fn with_token(parts: EndpointParts<'_>, token: Option<&str>) -> Result<Self, EndpointError> {
+    pub fn with_token(parts: EndpointParts<'_>, token: Option<&str>) -> Result<Self, EndpointError> {
         let (management, path_prefix) = parse_management(parts.uri.trim())?;
         let amqp = match parts.amqp_uri.map(str::trim).filter(|uri| !uri.is_empty()) {
             Some(uri) => parse_amqp(uri)?,
@@ -243,12 +239,12 @@ impl Endpoint {
     }
 
     /// A SHA-256 in hex of the address that the operator polls. It covers no credentials, so a status may show it.
-    pub(crate) fn address_hash(&self) -> String {
+    pub fn address_hash(&self) -> String {
         Sha256::digest(self.base_url()).iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
     /// Whether messages are read from the host that the operator polls.
-    pub(crate) fn has_one_host(&self) -> bool {
+    pub fn has_one_host(&self) -> bool {
         self.amqp.host.eq_ignore_ascii_case(&self.management.host)
     }
 
@@ -273,7 +269,7 @@ impl Endpoint {
 }
 
 /// A SHA-256 in hex.
-pub(in crate::brokers) fn hash_fields<'a>(fields: impl IntoIterator<Item = &'a [u8]>) -> String {
+pub(crate) fn hash_fields<'a>(fields: impl IntoIterator<Item = &'a [u8]>) -> String {
     let mut digest = Sha256::new();
     for field in fields {
         // The length prefix keeps the boundaries between fields unambiguous.
@@ -396,7 +392,7 @@ pub(crate) fn parse_token(token: &str) -> Result<Credentials, EndpointError> {
     Ok(Credentials { username: TOKEN_USER.to_owned(), password: token.to_owned() })
 }
 
-pub(in crate::brokers) fn parse_ca(pem: &[u8]) -> Result<Vec<u8>, EndpointError> {
+pub(crate) fn parse_ca(pem: &[u8]) -> Result<Vec<u8>, EndpointError> {
     certificates("ca.crt", pem)?;
     Ok(pem.to_vec())
 }
@@ -413,7 +409,7 @@ fn certificates(key: &'static str, pem: &[u8]) -> Result<(), EndpointError> {
     }
 }
 
-pub(in crate::brokers) fn parse_identity(
+pub(crate) fn parse_identity(
     chain: Option<&[u8]>,
     key: Option<&[u8]>,
 ) -> Result<Option<ClientCertificate>, EndpointError> {

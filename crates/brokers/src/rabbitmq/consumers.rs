@@ -12,7 +12,7 @@ use super::http::{CallDescription, ManagementCall};
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
 use super::path;
-use crate::brokers::interface::{BrokerError, ClientActivity};
+use crate::interface::{BrokerError, ClientActivity};
 
 const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
 const TRAFFIC: &str = "?columns=name,messages,messages_unacknowledged,message_stats.deliver,message_stats.get,message_stats.ack,message_stats.publish_details";
@@ -42,11 +42,7 @@ impl Management {
 
     /// The counters of a queue, with one request. Deliveries without acknowledgement don't count, because their result
     /// is unknown.
-    pub(super) async fn client_activity(
-        &self,
-        vhost: &str,
-        queue: &str,
-    ) -> Result<ClientActivity, BrokerError> {
+    pub async fn client_activity(&self, vhost: &str, queue: &str) -> Result<ClientActivity, BrokerError> {
         let row = self.queue_columns(vhost, queue, TRAFFIC).await?.unwrap_or_default();
         let statistics = &row["message_stats"];
         let count = |name: &str| statistics[name].as_u64().unwrap_or_default();
@@ -71,7 +67,7 @@ impl Management {
     }
 
     /// The size of all bodies in a queue, if it exists and the broker keeps statistics.
-    pub(super) async fn message_bytes(&self, vhost: &str, queue: &str) -> Result<Option<i64>, BrokerError> {
+    pub async fn message_bytes(&self, vhost: &str, queue: &str) -> Result<Option<i64>, BrokerError> {
         let answer = self.queue_columns(vhost, queue, "?columns=message_bytes").await?;
         Ok(answer.and_then(|answer| answer.get("message_bytes")?.as_i64()))
     }
@@ -92,7 +88,7 @@ impl Management {
 
     /// The counts of a passive declaration, for a user without a permission on the queue; `None` if it does not exist,
     /// or the statistics lack it. They are some seconds old.
-    pub(super) async fn listed_counts(
+    pub async fn listed_counts(
         &self,
         vhost: &str,
         queue: &str,

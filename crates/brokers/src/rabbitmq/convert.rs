@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable, ShortString};
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Properties};
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Properties};
 
 /// Converts a delivery to a message. The body is moved; the properties are copied, because lapin only lends them.
 pub fn message(delivery: Delivery) -> Message {

@@ -24,7 +24,7 @@ const BUILT_IN_EXCHANGES: [(&str, &str); 5] = [
 
 #[derive(Deserialize)]
 #[serde(expecting = "a JSON object with queues, exchanges and bindings")]
-pub(crate) struct DefinitionsExport {
+pub struct DefinitionsExport {
     rabbit_version: Option<String>,
     rabbitmq_version: Option<String>,
     original_vhost_name: Option<String>,
@@ -55,18 +55,18 @@ impl<T: Row> Row for DefinedRow<T> {
 }
 
 impl DefinitionsExport {
-    pub(crate) fn version(&self) -> Option<VersionNumbers> {
+    pub fn version(&self) -> Option<VersionNumbers> {
         parse_version(self.rabbitmq_version.as_ref().or(self.rabbit_version.as_ref())?)
     }
 
     /// The vhosts with queues, as far as the export names them.
-    pub(crate) fn vhosts(&self) -> BTreeSet<String> {
+    pub fn vhosts(&self) -> BTreeSet<String> {
         let named = self.queues.iter().filter_map(|Lenient(queue)| queue.vhost.as_ref());
         named.chain(&self.original_vhost_name).cloned().collect()
     }
 
     /// The objects of a vhost. The export of one vhost applies to any name, as it does when a broker imports it.
-    pub(crate) fn into_vhost(self, vhost: &str) -> Observed {
+    pub fn into_vhost(self, vhost: &str) -> Observed {
         let mut observed = Observed::default();
         let mut arguments = BindingArguments::default();
         observed.queues = rows(self.queues, vhost).filter_map(QueueRow::into_queue).collect();

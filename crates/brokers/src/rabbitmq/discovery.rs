@@ -16,10 +16,10 @@ use super::Management;
 use super::management::IN_FLIGHT;
 use super::reading::CONSUMER_TAG_PREFIX;
 use super::replay::has_pipeline;
-use crate::brokers::interface::{BrokerError, DiscoveredQueue};
+use crate::interface::{BrokerError, DiscoveredQueue};
 
 impl Management {
-    pub(super) async fn discover(&self, vhost: &str) -> Result<Vec<DiscoveredQueue>, BrokerError> {
+    pub async fn discover(&self, vhost: &str) -> Result<Vec<DiscoveredQueue>, BrokerError> {
         let observed = self.snapshot(vhost).await?;
         let clients = self.queue_clients(vhost, &observed).await;
         let policies = PolicyIndex::of(&observed);
@@ -66,7 +66,7 @@ impl Management {
     }
 
     /// The consumers of applications. If they can't be read, routes and names decide the roles alone.
-    pub(super) async fn queue_clients(&self, vhost: &str, observed: &Observed) -> QueueClients {
+    pub async fn queue_clients(&self, vhost: &str, observed: &Observed) -> QueueClients {
         let listed = self.consumers(vhost).await;
         let listed = listed.inspect_err(|error| tracing::warn!(%error, "the consumers can't be listed"));
         let counts = listed.ok().and_then(|listed| listed.counts).unwrap_or_default();
@@ -78,7 +78,7 @@ impl Management {
 
     /// The broker's counts include Redrive's reads, until some seconds after their end. So the consumers of each queue
     /// that should have none are counted again, by their tags.
-    pub(crate) async fn without_own_consumers(
+    pub async fn without_own_consumers(
         &self,
         vhost: &str,
         observed: &Observed,

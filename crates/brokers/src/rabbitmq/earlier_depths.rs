@@ -6,17 +6,13 @@ use redrive_topology::statistics::STATISTICS_INTERVAL;
 use serde_json::Value;
 
 use super::management::Management;
-use crate::brokers::interface::{BrokerError, EarlierDepth};
+use crate::interface::{BrokerError, EarlierDepth};
 
 /// By default the broker keeps a sample of every five seconds for ten minutes.
 const SAMPLES: &str = "?columns=messages_details.samples,reductions_details.samples&lengths_age=600&lengths_incr=5&data_rates_age=600&data_rates_incr=5";
 
 impl Management {
-    pub(super) async fn depth_history(
-        &self,
-        vhost: &str,
-        queue: &str,
-    ) -> Result<Vec<EarlierDepth>, BrokerError> {
+    pub async fn depth_history(&self, vhost: &str, queue: &str) -> Result<Vec<EarlierDepth>, BrokerError> {
         Ok(to_history(&self.queue_columns(vhost, queue, SAMPLES).await?.unwrap_or_default()))
     }
 }

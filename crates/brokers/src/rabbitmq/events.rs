@@ -23,8 +23,8 @@ use tokio::time::timeout;
 use super::amqp::{self, classify_error, code, late, reply};
 use super::connection::Endpoint;
 use super::http::REQUEST_TIMEOUT;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
 
 /// The exchange of the plugin.
 pub const EXCHANGE: &str = "amq.rabbitmq.event";

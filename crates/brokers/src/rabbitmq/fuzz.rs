@@ -5,15 +5,16 @@ use lapin::BasicProperties;
 use lapin::protocol::basic::{gen_properties, parse_properties};
 use lapin::types::FieldTable;
 use lapin::types::parsing::parse_field_table;
-use redrive_replay::dead_letter::relocate::relocate;
-use redrive_replay::dead_letter::rewrite::Wire;
-use redrive_replay::framework::php;
-use redrive_replay::message::size::header_frame;
-use redrive_replay::message::{Message, Properties};
+use redrive_dead_letter::framework::php;
+use redrive_dead_letter::message::size::header_frame;
+use redrive_dead_letter::message::{Message, Properties};
+use redrive_dead_letter::relocate::relocate;
+use redrive_dead_letter::rewrite::Wire;
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::selection::{CompiledSelection, Criteria};
-use redrive_replay::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use redrive_replay::settings::{MessageDecision, ReplayTarget, RunFence};
 use redrive_topology::observed::Observed;
 use serde_json::{Map, Value};
 
@@ -21,13 +22,13 @@ use super::events;
 use super::lenient::{Lenient, Row};
 use super::rows::RowSplitter;
 use super::wire::{BindingRow, ExchangeRow, PolicyRow, QueueRow};
-use crate::brokers::rabbitmq::convert;
+use crate::rabbitmq::convert;
 
 const FENCE: RunFence = RunFence { count: 1, time: Timestamp::constant(1_800_000_000, 0) };
 const WIRE: Wire = Wire { frame_max: 1_024, max_body: None };
 
 /// A list splits into the same rows as with serde, for any chunk size, and no row decoder panics.
-pub(crate) fn management(input: &[u8]) {
+pub fn management(input: &[u8]) {
     let rows = split(input, usize::MAX);
     assert_eq!(rows, split(input, 1 + input.len() % 7));
     if let Ok(objects) = serde_json::from_slice::<Vec<Map<String, Value>>>(input) {
@@ -62,7 +63,7 @@ fn decode<T: Row>(row: &[u8]) -> Option<T> {
 
 /// An event parses the same with AMQP 0.9.1 and AMQP 1.0 field names. The input is its routing key, a line feed, and
 /// its headers.
-pub(crate) fn event(input: &[u8]) {
+pub fn event(input: &[u8]) {
     let mut parts = input.splitn(2, |byte| *byte == b'\n');
     let key = String::from_utf8_lossy(parts.next().unwrap_or_default());
     let Some(headers) = parts.next().and_then(table) else { return };
@@ -77,7 +78,7 @@ pub(crate) fn event(input: &[u8]) {
 }
 
 /// Headers survive their conversion, their size is known exactly, and a rewritten message fits into a frame.
-pub(crate) fn headers(input: &[u8]) {
+pub fn headers(input: &[u8]) {
     let with_headers = table(input).map(|headers| BasicProperties::default().with_headers(headers));
     let Some(received) = with_headers.or_else(|| Some(parse_properties(input).ok()?.1)) else { return };
     let properties = convert::properties(&received);
@@ -97,7 +98,7 @@ pub(crate) fn headers(input: &[u8]) {
 }
 
 /// Any body can be counted in the format of each framework. An edit keeps JSON valid, and keeps Symfony's other stamps.
-pub(crate) fn bodies(input: &[u8]) {
+pub fn bodies(input: &[u8]) {
     redrive_replay::fuzz::encoded_body(input);
     let errors = |body: &[u8]| php::stamp_values(body, "ErrorDetailsStamp", "exceptionMessage");
     if let Some(edited) = php::without_stamps(input, "RedeliveryStamp") {

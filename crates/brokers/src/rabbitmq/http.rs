@@ -19,9 +19,9 @@ pub(crate) use super::refusal::CallDescription;
 use super::refusal::{self, Caller};
 use super::rows::RowSplitter;
 use super::tls;
-use crate::brokers::address_guard::{AddressGuard, AddressRefused};
-use crate::brokers::interface::{BrokerError, ErrorSource};
-use crate::ops::term::Term;
+use crate::address_guard::{AddressGuard, AddressRefused};
+use crate::interface::{BrokerError, ErrorSource};
+use crate::term::Term;
 
 /// The timeout for establishing a connection.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -47,13 +47,13 @@ impl fmt::Display for CallDescription<'_> {
 /// One request.
 #[derive(Debug)]
 pub(crate) struct ManagementCall<'a> {
-    pub(crate) method: Method,
+    pub method: Method,
     /// From `path::api`.
-    pub(crate) path: String,
+    pub path: String,
     /// With its question mark, or empty.
-    pub(crate) query: &'static str,
-    pub(crate) body: Option<serde_json::Value>,
-    pub(crate) about: CallDescription<'a>,
+    pub query: &'static str,
+    pub body: Option<serde_json::Value>,
+    pub about: CallDescription<'a>,
 }
 
 impl<'a> ManagementCall<'a> {
@@ -67,7 +67,7 @@ impl<'a> ManagementCall<'a> {
 pub(crate) struct ManagementAnswer {
     response: Response,
     /// Whether the request was sent twice. The broker may have carried out a part of the first one.
-    pub(crate) is_repeated: bool,
+    pub is_repeated: bool,
     address: String,
     action: String,
     _span: Span,
@@ -139,9 +139,9 @@ pub(crate) struct ManagementHttp {
     read_timeouts: AtomicU32,
     supervision: WriteSupervision,
     /// Set once `/api/overview` has shown that the server is RabbitMQ.
-    pub(crate) proved: OnceCell<()>,
+    pub proved: OnceCell<()>,
     /// Whether encoded slashes are known to reach the broker unchanged.
-    pub(crate) keeps_slashes: Mutex<bool>,
+    pub keeps_slashes: Mutex<bool>,
     /// The version in the last overview.
     pub(super) version: Mutex<Option<(u32, u32, u32)>>,
 }

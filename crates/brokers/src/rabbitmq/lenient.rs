@@ -22,7 +22,7 @@ pub(crate) trait Row: Default {
 }
 
 /// Decodes a [`Row`].
-pub(crate) struct Lenient<T>(pub(crate) T);
+pub(crate) struct Lenient<T>(pub T);
 
 impl<'de, T: Row> Deserialize<'de> for Lenient<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -236,7 +236,7 @@ pub(crate) fn take_table<'de, A: MapAccess<'de>>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::brokers::rabbitmq::wire::QueueRow;
+    use crate::rabbitmq::wire::QueueRow;
 
     fn queue(text: &str) -> redrive_topology::observed::ObservedQueue {
         let Lenient(row) = serde_json::from_str::<Lenient<QueueRow>>(text).unwrap();

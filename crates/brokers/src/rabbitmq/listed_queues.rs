@@ -10,12 +10,12 @@ use super::http::{CallDescription, ManagementCall};
 use super::management::Management;
 use super::path;
 use super::wire::QueueRow;
-use crate::brokers::interface::{BrokerError, ListedQueue};
+use crate::interface::{BrokerError, ListedQueue};
 
 const COLUMNS: &str = "?disable_stats=true&enable_queue_totals=true&columns=vhost,name,state,messages";
 
 impl Management {
-    pub(super) async fn count_queues(&self, vhost: &str) -> Result<BTreeMap<String, u64>, BrokerError> {
+    pub async fn count_queues(&self, vhost: &str) -> Result<BTreeMap<String, u64>, BrokerError> {
         let mut counts = BTreeMap::new();
         let add = |row: QueueRow| {
             let depth = row.totals().messages.and_then(|depth| u64::try_from(depth).ok());

@@ -6,12 +6,12 @@ use super::connection::{BrokerAddress, Endpoint};
 use super::http::{CallDescription, ManagementCall};
 use super::management::Management;
 use super::path;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 impl Management {
     /// The AMQP listener of the node that answers, or the one in `endpoint` if none is reported. RabbitMQ reports its
     /// listeners only to users with the tag `monitoring` or `administrator`.
-    pub(crate) async fn amqp_listener(&self, endpoint: &Endpoint) -> Result<BrokerAddress, BrokerError> {
+    pub async fn amqp_listener(&self, endpoint: &Endpoint) -> Result<BrokerAddress, BrokerError> {
         let about = CallDescription::new("read", "/api/overview", "");
         let call = ManagementCall::get(path::api(&["overview"])?, "", about);
         let overview = self.send(call, &[]).await?.json().await?;

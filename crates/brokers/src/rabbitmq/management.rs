@@ -20,11 +20,11 @@ use super::lenient::Lenient;
 use super::path;
 use super::totals_list::{SharedLists, TOTALS};
 use super::wire::QueueRow;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::address_guard::AddressGuard;
+use crate::interface::{BrokerError, ReplyCode};
 
 /// The maximum number of concurrent calls to one broker.
-pub(crate) const IN_FLIGHT: usize = 16;
+pub const IN_FLIGHT: usize = 16;
 
 /// The response of `/api/overview`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub struct Overview {
 
 impl Overview {
     /// The name of the product, unless it is RabbitMQ.
-    pub(crate) fn other_product(&self) -> Option<&str> {
+    pub fn other_product(&self) -> Option<&str> {
         self.version.rsplit_once(' ').map(|(product, _)| product)
     }
 }
@@ -201,7 +201,7 @@ impl Management {
     }
 
     /// The broker's version, once any call has succeeded.
-    pub(super) async fn known_version(&self) -> Option<(u32, u32, u32)> {
+    pub async fn known_version(&self) -> Option<(u32, u32, u32)> {
         *self.http.version.lock().await
     }
 
@@ -221,7 +221,7 @@ impl Management {
     }
 
     /// Why the broker can't run managed pipelines, apart from its version: another product, or a disabled feature flag.
-    pub(crate) async fn why_unmanageable(&self, overview: &Overview) -> Result<Option<String>, BrokerError> {
+    pub async fn why_unmanageable(&self, overview: &Overview) -> Result<Option<String>, BrokerError> {
         if let Some(product) = overview.other_product() {
             return Ok(Some(format!(
                 "Redrive declares queues only on RabbitMQ, and this is {product:?}: use deadLetter.ownership External"
@@ -304,7 +304,7 @@ impl Management {
         }
     }
 
-    pub(crate) async fn has_queue(&self, vhost: &str, queue: &str) -> Result<bool, BrokerError> {
+    pub async fn has_queue(&self, vhost: &str, queue: &str) -> Result<bool, BrokerError> {
         match self.queue_row(vhost, queue, "?disable_stats=true&columns=name").await {
             Err(BrokerError::NotFound { .. }) => self.explain_missing(vhost).await.map(|()| false),
             row => row.map(|_| true),
@@ -320,11 +320,11 @@ impl Management {
     }
 
     /// The totals of a queue. Only those of a classic queue are current.
-    pub(crate) async fn totals(&self, vhost: &str, queue: &str) -> Result<Totals, BrokerError> {
+    pub async fn totals(&self, vhost: &str, queue: &str) -> Result<Totals, BrokerError> {
         Ok(self.totals_row(vhost, queue).await?.totals())
     }
 
-    pub(super) async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
+    pub async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
         let mut row = match self.queue_row(vhost, queue, TOTALS).await {
             Ok(row) => row,
             Err(error) => return Err(self.explain_failure(vhost, &[queue.to_owned()].into(), error).await),
@@ -345,7 +345,7 @@ impl Management {
     }
 
     /// Turns "no such object" into "no such vhost" where that is the cause.
-    pub(super) async fn explain_missing(&self, vhost: &str) -> Result<(), BrokerError> {
+    pub async fn explain_missing(&self, vhost: &str) -> Result<(), BrokerError> {
         if self.vhost_exists(vhost).await? {
             Ok(())
         } else {

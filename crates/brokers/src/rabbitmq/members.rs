@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::http::{CallDescription, ManagementCall};
 use super::management::{IN_FLIGHT, Management};
 use super::path;
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::interface::{BrokerError, ReplyCode};
 
 impl Management {
     /// The nodes with a member of this queue that are currently down. Empty for a classic queue.

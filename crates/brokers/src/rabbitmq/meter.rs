@@ -10,7 +10,7 @@ use reqwest::{Method, StatusCode};
 use tracing::Span;
 use tracing::field::Empty;
 
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 type BrokerCallLabels<const N: usize> = [(&'static str, String); N];
 

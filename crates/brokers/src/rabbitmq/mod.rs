@@ -18,26 +18,23 @@ mod client;
 pub mod connection;
 mod consumers;
 pub mod convert;
-pub(crate) mod definitions;
-mod depth_history;
+pub mod definitions;
 mod discovery;
+mod earlier_depths;
 pub mod events;
 mod frame_margin;
-#[cfg(any(test, fuzzing))]
-pub(crate) mod fuzz;
+#[cfg(any(test, fuzzing, feature = "test-util"))]
+pub mod fuzz;
 mod http;
 mod lenient;
 mod listed_queues;
 mod listeners;
 mod loggable;
-pub(crate) mod management;
+pub mod management;
 mod members;
 mod meter;
 pub mod moving;
 mod objects;
-#[cfg(test)]
-#[cfg(feature = "service-tests")]
-mod on_broker;
 mod outages;
 mod path;
 mod position;
@@ -59,7 +56,7 @@ mod vhosts;
 mod wire;
 mod write;
 
-pub(crate) use client::RabbitMq;
+pub use client::RabbitMq;
 pub use connection::{Credentials, Endpoint, EndpointError};
 pub use http::WriteSupervision;
 pub use loggable::is_loggable;
@@ -68,6 +65,6 @@ pub use meter::BrokerMeter;
 pub use objects::ObjectNames;
 pub use reading::{MessageSink, ReadingConnection};
 pub use topology_client::TopologyClient;
-pub(crate) use totals::EarlierTotals;
+pub use totals::EarlierTotals;
 pub use vhost_consumers::VhostConsumers;
 pub use write::{Declared, Removed};

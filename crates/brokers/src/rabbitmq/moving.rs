@@ -14,9 +14,9 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{Channel, Confirmation, Connection};
-use redrive_replay::dead_letter::relocate::relocate;
-use redrive_replay::message::size;
-use redrive_topology::plan::Move;
+use redrive_dead_letter::message::size;
+use redrive_dead_letter::relocate::relocate;
+use redrive_topology::change_list::Move;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -24,9 +24,9 @@ use super::amqp;
 use super::connection::Endpoint;
 use super::http::REQUEST_TIMEOUT;
 use super::reading::{Deliveries, ReadingConnection, skipping};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::convert;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
+use crate::rabbitmq::convert;
 
 /// The maximum number of messages in flight.
 pub const WINDOW: u16 = 100;
@@ -42,7 +42,7 @@ const PRIORITY: i32 = -10;
 const QUIET: Duration = Duration::from_millis(500);
 
 /// After this long without progress, the move is retried on a new connection.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Why messages could not be moved.
 #[derive(Clone, Debug, thiserror::Error)]

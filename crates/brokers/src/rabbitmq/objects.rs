@@ -14,7 +14,7 @@ use super::path;
 use super::snapshot::{EXCHANGES, QUEUES};
 use super::totals::EarlierTotals;
 use super::wire::{BindingRow, ExchangeRow, QueueRow};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The objects to read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Management {
     }
 
     /// Like [`Management::read_objects`], but requests no list for quorum queues that have earlier totals.
-    pub(crate) async fn read_objects_with_totals(
+    pub async fn read_objects_with_totals(
         &self,
         vhost: &str,
         names: &ObjectNames,

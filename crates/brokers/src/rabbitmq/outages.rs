@@ -14,7 +14,7 @@ use super::path;
 use super::refusal::bounded;
 use super::snapshot::ALL_QUEUES;
 use super::wire::QueueRow;
-use crate::brokers::interface::{BrokerError, ReplyCode, ScanError};
+use crate::interface::{BrokerError, ReplyCode, ScanError};
 
 #[derive(Deserialize)]
 struct NodeRow {
@@ -24,7 +24,7 @@ struct NodeRow {
 
 impl Management {
     /// The queues that are down. The result only explains another failure, so it is empty if the list can't be read.
-    pub(super) async fn outages(&self, vhost: &str) -> BTreeMap<String, QueueOutage> {
+    pub async fn outages(&self, vhost: &str) -> BTreeMap<String, QueueOutage> {
         let mut outages = BTreeMap::new();
         let add = |row: QueueRow| outages.extend(row.outage());
         if let Err(error) = self.list("queues", ALL_QUEUES, vhost, add).await {
@@ -35,7 +35,7 @@ impl Management {
 
     /// The stopped nodes, if the others lack the majority that each declaration needs. Without the tag `monitoring`, a
     /// user sees them only as members of the vhost's queues.
-    pub(super) async fn cluster_outage(&self, vhost: &str) -> Option<QueueOutage> {
+    pub async fn cluster_outage(&self, vhost: &str) -> Option<QueueOutage> {
         let about = CallDescription::new("list", "nodes", "");
         let call = ManagementCall::get(path::api(&["nodes"]).ok()?, "?columns=name,running", about);
         let read = async { self.send(call, &[]).await?.json::<Vec<NodeRow>>().await };

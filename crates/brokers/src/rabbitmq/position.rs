@@ -7,14 +7,14 @@ use redrive_replay::settings::thresholds::STATISTICS_DELAY;
 use serde_json::Value;
 
 use super::management::Management;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 const STATISTICS: &str = "?columns=name,arguments,message_stats.deliver_get,message_stats.redeliver,\
     messages_active_priorities,messages_ready_high,messages_ready_normal";
 
 impl Management {
     /// The totals need no statistics. `None` while the queue is unavailable, or before a new quorum queue's first tick.
-    pub(super) async fn read_position(
+    pub async fn read_position(
         &self,
         vhost: &str,
         queue: &str,

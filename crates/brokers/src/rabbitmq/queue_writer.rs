@@ -4,13 +4,13 @@ use futures::future::BoxFuture;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
 use lapin::{Channel, Confirmation, Connection};
-use redrive_replay::message::{Properties, size};
+use redrive_dead_letter::message::{Properties, size};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::moving::PATIENCE;
 use super::replay::ReplayedQueue;
 use super::{amqp, convert};
-use crate::brokers::interface::{
+use crate::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueWriteError, QueueWriter, UnpublishableMessage,
     WriteOutcome,
 };

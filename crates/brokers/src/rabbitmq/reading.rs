@@ -12,13 +12,13 @@ use lapin::options::BasicConsumeOptions;
 use lapin::types::{FieldTable, ShortString};
 use lapin::uri::AMQPQueryString;
 use lapin::{Channel, Connection, Consumer};
-use redrive_replay::message::Message;
+use redrive_dead_letter::message::Message;
 
 use super::backpressure::Backpressure;
 use super::frame_margin::BrokerFrameMax;
 use super::{Endpoint, amqp};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
 
 /// Distinguishes Redrive's consumers from those of applications.
 pub(super) const CONSUMER_TAG_PREFIX: &str = "redrive.";
@@ -73,7 +73,7 @@ impl ReadingConnection {
     }
 
     /// The largest frame that the broker accepts.
-    pub(crate) fn frame_max(&self) -> u32 {
+    pub fn frame_max(&self) -> u32 {
         self.frame_max.get().copied().unwrap_or_else(|| self.configuration().frame_max())
     }
 

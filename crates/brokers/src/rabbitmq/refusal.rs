@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::connection::Credentials;
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::interface::{BrokerError, ReplyCode};
 
 /// The maximum number of characters of the broker's reason in an error message.
 const MAX_REASON: usize = 500;
@@ -21,11 +21,11 @@ const LONG_TOKEN: &str =
 /// Describes a call in error messages.
 #[derive(Clone, Debug)]
 pub(crate) struct CallDescription<'a> {
-    pub(crate) verb: &'static str,
+    pub verb: &'static str,
     /// Such as `queue "orders"`.
-    pub(crate) what: String,
+    pub what: String,
     /// Empty if the call has no vhost.
-    pub(crate) vhost: &'a str,
+    pub vhost: &'a str,
 }
 
 impl<'a> CallDescription<'a> {
@@ -36,10 +36,10 @@ impl<'a> CallDescription<'a> {
 
 /// The client that received the response.
 pub(crate) struct Caller<'a> {
-    pub(crate) address: String,
-    pub(crate) credentials: &'a Credentials,
+    pub address: String,
+    pub credentials: &'a Credentials,
     /// Whether the server was verified to be RabbitMQ.
-    pub(crate) proved: bool,
+    pub proved: bool,
 }
 
 /// The two fields of an error's body, empty where they are not strings.
@@ -240,7 +240,7 @@ mod tests {
 
     #[test]
     fn status_431_is_reported_as_a_token_that_is_too_long() {
-        let credentials = &crate::brokers::rabbitmq::connection::parse_token("token").unwrap();
+        let credentials = &crate::rabbitmq::connection::parse_token("token").unwrap();
         let caller = Caller { address: "rabbit:15672".to_owned(), credentials, proved: false };
         let error = classify(&caller, 431, b"", &CallDescription::new("read", "the overview", ""));
         assert!(error.to_string().contains("the token is too long"), "{error}");

@@ -10,7 +10,7 @@ use super::lenient::Row;
 use super::management::Management;
 use super::path;
 use super::wire::{BindingArguments, BindingRow, ExchangeRow, PolicyRow, QueueRow};
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::interface::{BrokerError, ReplyCode};
 
 /// Configuration without statistics is fresh (API-01: 0.01 s instead of up to
 /// 8.7 s after a change). The totals are current for classic queues and up to
@@ -119,13 +119,13 @@ impl Management {
         }
     }
 
-    pub(super) async fn policies(&self, what: &'static str, vhost: &str) -> Result<Vec<Policy>, BrokerError> {
+    pub async fn policies(&self, what: &'static str, vhost: &str) -> Result<Vec<Policy>, BrokerError> {
         let mut policies = Vec::new();
         self.list(what, "", vhost, |row: PolicyRow| policies.extend(row.into_policy())).await?;
         Ok(policies)
     }
 
-    pub(super) async fn operator_policies(&self, vhost: &str) -> Result<Option<Vec<Policy>>, BrokerError> {
+    pub async fn operator_policies(&self, vhost: &str) -> Result<Option<Vec<Policy>>, BrokerError> {
         match self.policies("operator-policies", vhost).await {
             Ok(policies) => Ok(Some(policies)),
             Err(BrokerError::Forbidden { .. }) => Ok(None),

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use parking_lot::Mutex;
 
 use super::connection::{Credentials, parse_token};
-use crate::brokers::text_file;
+use crate::text_file;
 
 /// The file of each token. Callers of the library construct [`Credentials`], so it can't get a field for this.
 static TOKEN_FILES: Mutex<BTreeMap<String, PathBuf>> = Mutex::new(BTreeMap::new());
 
 impl Credentials {
     /// Makes each request and connection with this token read `file` again, unless it is a pipe.
-    pub(crate) fn renew_from(&self, file: &Path) {
+    pub fn renew_from(&self, file: &Path) {
         if let Some(token) = self.token().filter(|_| file.is_file()) {
             TOKEN_FILES.lock().insert(token.to_owned(), file.to_owned());
         }

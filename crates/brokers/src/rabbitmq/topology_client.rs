@@ -14,8 +14,8 @@ use super::amqp;
 use super::connection::Endpoint;
 use super::http::REQUEST_TIMEOUT;
 use super::management::Management;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
 
 /// An AMQP connection for deletions and bindings.
 pub struct TopologyClient {

@@ -13,15 +13,15 @@ use tokio::time::Instant;
 use super::management::Management;
 use super::totals_list::{TOTALS, TotalsList};
 use super::wire::QueueRow;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The totals of the available quorum queues in an earlier read of the whole vhost. They are good enough for a status,
 /// but prove nothing about a queue's present messages.
 #[derive(Debug, Default)]
-pub(crate) struct EarlierTotals(HashMap<String, Totals>);
+pub struct EarlierTotals(HashMap<String, Totals>);
 
 impl EarlierTotals {
-    pub(crate) fn of(vhost: &Observed) -> Self {
+    pub fn of(vhost: &Observed) -> Self {
         let queues = vhost.queues.iter();
         let counted = queues
             .filter(|(name, queue)| queue.kind == QueueType::Quorum && !vhost.unavailable.contains(*name));

@@ -9,7 +9,7 @@ use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::Instant;
 
 use super::wire::QueueRow;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 pub(super) const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,state,messages,messages_ready,messages_unacknowledged";
 

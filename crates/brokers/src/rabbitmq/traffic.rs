@@ -11,7 +11,7 @@ use serde::de::MapAccess;
 
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 const COLUMNS: &str = "?columns=name,message_stats.publish,message_stats.ack,message_stats.deliver_no_ack,message_stats.get_no_ack";
 

@@ -9,7 +9,7 @@ use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
 use super::totals_list::TOTALS;
 use super::wire::QueueRow;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// Consumers come with the statistics, up to 5 s late.
 const CONSUMERS: &str = "?columns=queue.name,channel_details.user";

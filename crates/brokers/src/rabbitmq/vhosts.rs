@@ -8,13 +8,13 @@ use super::lenient::{Row, Scalar, take};
 use super::management::Management;
 use super::path;
 use super::wire::queue_type;
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::interface::{BrokerError, ReplyCode};
 
 const DEFAULT_TYPES: &str = "?disable_stats=true&columns=name,default_queue_type";
 
 impl Management {
     /// The vhosts that the user can see.
-    pub(crate) async fn list_vhosts(&self) -> Result<Vec<String>, BrokerError> {
+    pub async fn list_vhosts(&self) -> Result<Vec<String>, BrokerError> {
         let mut names = Vec::new();
         self.request_vhosts("").await?.rows(|row: VhostRow| names.extend(row.name)).await?;
         Ok(names)

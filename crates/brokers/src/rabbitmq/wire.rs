@@ -13,8 +13,8 @@ use super::refusal::bounded;
 
 /// A queue of `/api/queues`.
 #[derive(Default)]
-pub(crate) struct QueueRow {
-    pub(crate) name: Option<String>,
+pub struct QueueRow {
+    pub name: Option<String>,
     pub(super) kind: Option<String>,
     durable: Option<bool>,
     auto_delete: Option<bool>,
@@ -28,9 +28,9 @@ pub(crate) struct QueueRow {
     ready: Option<i64>,
     unacknowledged: Option<i64>,
     /// Dead letters that wait for their next queue.
-    pub(crate) dead_lettering: Option<i64>,
+    pub dead_lettering: Option<i64>,
     /// Delayed retries of the queue itself.
-    pub(crate) delayed: Option<i64>,
+    pub delayed: Option<i64>,
 }
 
 impl Row for QueueRow {
@@ -58,7 +58,7 @@ impl Row for QueueRow {
 
 impl QueueRow {
     /// The counts in the row; none for an unavailable queue (QQ-07), for which the broker reports zero.
-    pub(crate) fn totals(&self) -> Totals {
+    pub fn totals(&self) -> Totals {
         if !self.is_available() {
             return Totals::default();
         }
@@ -206,7 +206,7 @@ pub(crate) struct BindingRow {
     routing_key: Option<String>,
     arguments: Option<Box<RawValue>>,
     /// The last segment of the binding's own path, as it was before encoding.
-    pub(crate) properties_key: Option<String>,
+    pub properties_key: Option<String>,
 }
 
 impl Row for BindingRow {

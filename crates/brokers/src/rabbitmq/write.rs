@@ -13,7 +13,7 @@ use super::http::{CallDescription, ManagementCall};
 use super::management::Management;
 use super::path;
 use super::wire::BindingRow;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The result of a declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,11 +79,7 @@ impl Management {
         self.put(policy_path(vhost, policy)?, policy_body(policy, ""), policy_call(vhost, policy)).await
     }
 
-    pub(crate) async fn put_operator_policy(
-        &self,
-        vhost: &str,
-        policy: &Policy,
-    ) -> Result<Declared, BrokerError> {
+    pub async fn put_operator_policy(&self, vhost: &str, policy: &Policy) -> Result<Declared, BrokerError> {
         let about = CallDescription::new("write", format!("operator policy {:?}", policy.name), vhost);
         self.put(path::api(&["operator-policies", vhost, &policy.name])?, policy_body(policy, ""), about)
             .await
@@ -235,7 +231,7 @@ impl Management {
     }
 
     /// Deletes a queue or an exchange unconditionally.
-    pub(crate) async fn delete_object(&self, vhost: &str, object: &Destination) -> Result<(), BrokerError> {
+    pub async fn delete_object(&self, vhost: &str, object: &Destination) -> Result<(), BrokerError> {
         match object {
             Destination::Queue(name) => self.delete_queue(vhost, name).await.map(drop),
             Destination::Exchange(name) => self.delete_exchange(vhost, name, false).await.map(drop),

@@ -2,9 +2,9 @@
 
 use futures::future::{BoxFuture, ready};
 
-use crate::brokers::interface::{RecordStream, RecordStreamError};
+use crate::interface::{RecordStream, RecordStreamError};
 
-pub(in crate::brokers) struct NoAuditStream;
+pub(crate) struct NoAuditStream;
 
 impl RecordStream for NoAuditStream {
     fn append<'a>(&'a self, _: &'a str, _: Vec<Vec<u8>>) -> BoxFuture<'a, Result<(), RecordStreamError>> {

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::sqs::format::function_name;
+use redrive_dead_letter::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
-use redrive_replay::sqs::format::function_name;
-use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use redrive_topology::finding::Finding;
 
 use super::client::SqsClient;
@@ -18,20 +18,20 @@ use super::kept_read::KeptRead;
 use super::queue::SqsQueue;
 use super::transfer::SqsTransfer;
 use super::writer::{SqsWriter, open_room};
-use crate::brokers::interface::{
+use crate::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
     LeasedQueues, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
     unless_missing,
 };
-use crate::brokers::unneeded_lock::without_lock;
+use crate::unneeded_lock::without_lock;
 
-pub(crate) struct Sqs {
+pub struct Sqs {
     client: SqsClient,
     kept: KeptRead,
 }
 
 impl Sqs {
-    pub(crate) fn client(endpoint: impl Into<Arc<SqsEndpoint>>) -> Arc<dyn Broker> {
+    pub fn client(endpoint: impl Into<Arc<SqsEndpoint>>) -> Arc<dyn Broker> {
         Arc::new(Self { client: SqsClient::new(endpoint.into()), kept: KeptRead::default() })
     }
 

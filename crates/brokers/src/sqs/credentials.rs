@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use redrive_replay::sqs::format::address::{Partition, is_account};
+use redrive_dead_letter::sqs::format::address::{Partition, is_account};
 
 const KEY_ID: &str = "AWS_ACCESS_KEY_ID";
 const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
@@ -11,7 +11,7 @@ const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 
 /// It names a setting, never its value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum CredentialSourceError {
+pub enum CredentialSourceError {
     #[error("the key {0} is missing: add it")]
     MissingKey(&'static str),
     #[error("the key {0} is empty or has invalid characters: copy its value again")]
@@ -25,7 +25,7 @@ pub(crate) enum CredentialSourceError {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum CredentialSource {
+pub enum CredentialSource {
     /// The rights of this process. Only commands use them.
     Own(OwnIdentity),
     Keys(AccessKeys),
@@ -34,7 +34,7 @@ pub(crate) enum CredentialSource {
 
 impl CredentialSource {
     /// What is known of the user without a request.
-    pub(crate) fn user(&self) -> String {
+    pub fn user(&self) -> String {
         match self {
             Self::Own(own) => own.role.clone().unwrap_or_else(|| "current AWS identity".to_owned()),
             Self::Keys(_) => "AWS identity of the Secret".to_owned(),
@@ -45,18 +45,18 @@ impl CredentialSource {
 
 /// The default is the SDK's chain of credentials. A user's own file can choose a profile, and a role to assume with it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct OwnIdentity {
-    pub(crate) profile: Option<String>,
-    pub(crate) role: Option<String>,
-    pub(crate) session_name: Option<String>,
-    pub(crate) external_id: Option<String>,
+pub struct OwnIdentity {
+    pub profile: Option<String>,
+    pub role: Option<String>,
+    pub session_name: Option<String>,
+    pub external_id: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct AccessKeys {
-    pub(in crate::brokers) id: String,
-    pub(in crate::brokers) secret: String,
-    pub(in crate::brokers) session_token: Option<String>,
+pub struct AccessKeys {
+    pub id: String,
+    pub secret: String,
+    pub session_token: Option<String>,
 }
 
 impl fmt::Debug for AccessKeys {
@@ -66,7 +66,7 @@ impl fmt::Debug for AccessKeys {
 }
 
 impl AccessKeys {
-    pub(in crate::brokers) fn from_secret(
+    pub fn from_secret(
         data: &BTreeMap<String, Vec<u8>>,
         region: &str,
     ) -> Result<Self, CredentialSourceError> {
@@ -88,7 +88,7 @@ impl AccessKeys {
     }
 
     /// The inverse of [`Self::from_secret`].
-    pub(crate) fn to_secret(&self) -> BTreeMap<String, Vec<u8>> {
+    pub fn to_secret(&self) -> BTreeMap<String, Vec<u8>> {
         let token = self.session_token.as_ref().map(|token| (SESSION_TOKEN, token));
         let keys = [(KEY_ID, &self.id), (SECRET_KEY, &self.secret)].into_iter().chain(token);
         keys.map(|(key, value)| (key.to_owned(), value.clone().into_bytes())).collect()
@@ -97,14 +97,14 @@ impl AccessKeys {
 
 /// A role that this process assumes for one namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PipelineRole {
-    pub(crate) arn: String,
+pub struct PipelineRole {
+    pub arn: String,
     /// The operator sets it, never the pipeline.
-    pub(crate) external_id: String,
+    pub external_id: String,
 }
 
 impl PipelineRole {
-    pub(in crate::brokers) fn check_arn(region: &str, arn: &str) -> Result<(), CredentialSourceError> {
+    pub(crate) fn check_arn(region: &str, arn: &str) -> Result<(), CredentialSourceError> {
         let partition = Partition::of(region).name;
         let parts =
             arn.strip_prefix(&format!("arn:{partition}:iam::")).and_then(|rest| rest.split_once(":role/"));

@@ -9,7 +9,7 @@ use redrive_topology::finding::Finding;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::client::SqsClient;
-use crate::brokers::interface::{BrokerError, DiscoveredQueue};
+use crate::interface::{BrokerError, DiscoveredQueue};
 
 const PARALLEL_LOOKUPS: usize = 16;
 

@@ -5,26 +5,26 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::sqs::format::address::SqsAddress;
+use redrive_dead_letter::sqs::format::address::SqsAddress;
 use sha2::{Digest, Sha256};
 
 use super::credentials::{AccessKeys, CredentialSource, CredentialSourceError, PipelineRole};
 
 #[derive(Clone, Debug)]
-pub(crate) struct SqsEndpoint {
-    pub(crate) address: SqsAddress,
-    pub(crate) credentials: CredentialSource,
+pub struct SqsEndpoint {
+    pub address: SqsAddress,
+    pub credentials: CredentialSource,
     /// The URL and the keys of this process. A test can't change its own environment.
-    #[cfg(test)]
+    #[cfg(any(test, feature = "test-util"))]
     pub(super) test_environment: Option<(String, AccessKeys)>,
 }
 
 impl SqsEndpoint {
-    pub(in crate::brokers) fn new(address: &SqsAddress, credentials: CredentialSource) -> Self {
+    pub fn new(address: &SqsAddress, credentials: CredentialSource) -> Self {
         Self {
             address: address.clone(),
             credentials,
-            #[cfg(test)]
+            #[cfg(any(test, feature = "test-util"))]
             test_environment: None,
         }
     }
@@ -33,14 +33,14 @@ impl SqsEndpoint {
         Self::new(address, CredentialSource::Own(Default::default()))
     }
 
-    pub(crate) fn with_secret(
+    pub fn with_secret(
         address: &SqsAddress,
         data: &BTreeMap<String, Vec<u8>>,
     ) -> Result<Self, CredentialSourceError> {
         Ok(Self::new(address, CredentialSource::Keys(AccessKeys::from_secret(data, &address.region)?)))
     }
 
-    pub(crate) fn with_role(
+    pub fn with_role(
         address: &SqsAddress,
         arn: &str,
         external_id: &str,
@@ -49,23 +49,23 @@ impl SqsEndpoint {
     }
 
     /// Sends all requests to `url`.
-    #[cfg(all(test, feature = "service-tests"))]
-    pub(crate) fn for_test(region: &str, url: &str, key_id: &str, secret: &str) -> Self {
+    #[cfg(any(test, feature = "test-util"))]
+    pub fn for_test(region: &str, url: &str, key_id: &str, secret: &str) -> Self {
         let keys = AccessKeys { id: key_id.to_owned(), secret: secret.to_owned(), session_token: None };
         let address = SqsAddress::new(region, None, None).expect("a region");
         Self { test_environment: Some((url.to_owned(), keys)), ..Self::with_default_chain(&address) }
     }
 
-    pub(crate) fn url(&self) -> String {
+    pub fn url(&self) -> String {
         self.address.url()
     }
 
-    pub(crate) fn user(&self) -> String {
+    pub fn user(&self) -> String {
         self.credentials.user()
     }
 
     /// It covers the external id, so two namespaces never share the session of a role.
-    pub(crate) fn fingerprint(&self) -> String {
+    pub fn fingerprint(&self) -> String {
         let credentials = match &self.credentials {
             CredentialSource::Own(_) => String::new(),
             CredentialSource::Keys(keys) => format!("keys {:?}", keys.to_secret()),
@@ -75,7 +75,7 @@ impl SqsEndpoint {
     }
 
     /// It covers no credentials, so a status may show it.
-    pub(crate) fn address_hash(&self) -> String {
+    pub fn address_hash(&self) -> String {
         format!("{:x}", Sha256::digest(self.url()))
     }
 }

@@ -6,9 +6,9 @@
 pub(super) mod audit;
 mod broker;
 pub(crate) mod client;
-pub(crate) mod credentials;
+pub mod credentials;
 mod discovery;
-pub(crate) mod endpoint;
+pub mod endpoint;
 mod kept_read;
 mod leases;
 mod plan_check;
@@ -20,4 +20,4 @@ mod target_watch;
 mod transfer;
 mod writer;
 
-pub(crate) use self::broker::Sqs;
+pub use self::broker::Sqs;

@@ -1,12 +1,12 @@
 //! Checks the queues or the function that a run touches, for its plan and again before its start.
 
+use redrive_dead_letter::sqs::format::is_fifo;
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
 use redrive_replay::exits::{MIN_RETENTION, OutgoingMessages, TargetExits, describe_time};
 use redrive_replay::plan::exit_findings::exit_findings;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::NamedSetting;
-use redrive_replay::sqs::format::is_fifo;
-use redrive_replay::sqs::format::queue_settings::QueueSettings;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
@@ -14,8 +14,8 @@ use super::client::SqsClient;
 use super::reader::read_refusal;
 use super::target_exits::{TargetLookup, list_target_exits};
 use super::target_watch::{SqsTargetReader, TargetWatch};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::polled_target::{PolledCheck, check_target_name};
+use crate::interface::BrokerError;
+use crate::polled_target::{PolledCheck, check_target_name};
 
 pub(super) type SqsPlanCheck = PolledCheck<SqsTargetReader>;
 

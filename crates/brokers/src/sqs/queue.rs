@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::sqs::format::queue_settings::{QueueCounts, QueueSettings};
+use redrive_dead_letter::vhost_routes::VhostRoutes;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCounts, ReadCoverage};
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 use tokio_util::sync::CancellationToken;
 
@@ -19,7 +19,7 @@ use super::kept_read::KeptRead;
 use super::leases::{LEASE, Leases, MovedIds};
 use super::plan_check::SqsPlanCheck;
 use super::reader::{MAX_LEASES, ReadStep, Reader};
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult, ScanError, ScanSink,
 };
 

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
+use redrive_dead_letter::sqs::format::{GROUP_HEADER, function_name, is_fifo};
 use redrive_replay::exits::remedy::{RESTORE_ROUTE, test_first};
 use redrive_replay::exits::{
     ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, OutgoingMessages, TargetExit, TargetUse,
 };
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_replay::sqs::format::queue_settings::QueueSettings;
-use redrive_replay::sqs::format::{GROUP_HEADER, function_name, is_fifo};
 use redrive_topology::finding_code::FindingCode;
 
-use crate::brokers::interface::Capabilities;
+use crate::interface::Capabilities;
 
 /// By default, Lambda retries a failed event after one minute, and after two more. The rest is for the three attempts.
 const FUNCTION_FAILURE_TIME: Duration = Duration::from_secs(240);
@@ -197,9 +197,9 @@ fn missing_policy_exit(builder: &ExitBuilder<'_>, queue: &str, messages: &Outgoi
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::sqs::format::queue_settings::RedrivePolicy;
     use redrive_replay::exits::ExitEffect::{self, Accepted, Drops, Unverified};
     use redrive_replay::exits::planned::PlannedRoutes;
-    use redrive_replay::sqs::format::queue_settings::RedrivePolicy;
     use rstest::rstest;
 
     use super::*;

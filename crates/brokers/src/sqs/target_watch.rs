@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, function_name, is_fifo};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::exits::{ExitQuery, OutgoingMessages, TargetExit};
-use redrive_replay::message::Outgoing;
-use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, function_name, is_fifo};
-use redrive_replay::words::BrokerWords;
 
 use super::client::SqsClient;
 use super::target_exits::{TargetLookup, list_target_exits};
-use crate::brokers::interface::{BrokerError, Capabilities};
-use crate::brokers::polled_target::{PolledWatch, TargetReader};
+use crate::interface::{BrokerError, Capabilities};
+use crate::polled_target::{PolledWatch, TargetReader};
 
 pub(super) type TargetWatch = PolledWatch<SqsTargetReader>;
 

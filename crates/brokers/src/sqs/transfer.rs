@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
 use redrive_replay::exits::RunDepth;
-use redrive_replay::message::Outgoing;
 use redrive_replay::plan::settings::RunSettings;
 
 use super::client::SqsClient;
@@ -16,7 +16,7 @@ use super::leases::MAX_HOLD;
 use super::plan_check::SqsPlanCheck;
 use super::queue::add_sources;
 use super::session::{SessionSetup, SqsSession};
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, ExitWatch, ScanError, SessionOutput, TargetCheck, TargetReport, Transfer, TransferFacts,
     TransferSession,
 };

@@ -1,18 +1,18 @@
 //! Sends the messages of a restore to one queue.
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
+use redrive_dead_letter::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, is_fifo};
 use redrive_replay::exits::ExitQuery;
-use redrive_replay::message::Message;
-use redrive_replay::sqs::format::queue_settings::QueueSettings;
-use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, is_fifo};
 
 use super::client::{EntryError, SqsClient, unique_id};
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::{
+use crate::interface::{
     AppendedMessage, BatchReceipt, BrokerError, ContentRefusal, QueueRoom, QueueWriteError, QueueWriter,
     WriteOutcome,
 };
-use crate::brokers::unneeded_lock::OpeningRoom;
+use crate::unneeded_lock::OpeningRoom;
 
 const LOSES_OWN_HEADERS: &str = "the message has no room for Redrive's attribute, so it loses its source queue and \
 its replay count: a replay may need --to";

@@ -1,9 +1,9 @@
 //! Where a dead letter returns. In an application's own stream it names no consumer, so it returns to the subject that
 //! it records, for the consumer that receives this subject.
 
-use super::format::{ConsumerConfig, subject_matches};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
 use crate::message::Message;
+use crate::nats::format::{ConsumerConfig, subject_matches};
 
 /// A consumer, with the subjects that reach it.
 #[derive(Clone, Debug)]

@@ -1,7 +1,7 @@
-//! Splits a stack trace into its exceptions. [`crate::dead_letter::stack_trace`] reads fewer formats, and can't be extended
+//! Splits a stack trace into its exceptions. [`crate::stack_trace`] reads fewer formats, and can't be extended
 //! because the ids of causes depend on it.
 
-use crate::dead_letter::stack_trace::without_frames;
+use crate::stack_trace::without_frames;
 
 /// Released client code cuts traces at this many characters, in the middle of a line.
 const CUT_LENGTH: usize = 4_000;

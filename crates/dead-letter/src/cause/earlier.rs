@@ -2,21 +2,21 @@
 //! these ids still select their messages.
 
 use super::Cause;
-use crate::dead_letter::error_type::{HEADER, first_word};
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::origin;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::stack_trace::root_cause;
+use crate::error_type::{HEADER, first_word};
+use crate::failure::FailureContext;
 use crate::framework::{self, EASYNETQ, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON};
 use crate::message::death::{self, Death};
 use crate::message::{HeaderValue, Message};
+use crate::origin;
+use crate::pipeline_queues::PipelineQueues;
+use crate::stack_trace::root_cause;
 
 /// The largest envelope that earlier releases read, in bytes.
 const MAX_ENVELOPE: usize = 1 << 20;
 
 /// Computes the earlier id from the parts of the message that earlier releases read. `None` if the id can't have
 /// changed.
-pub(crate) fn earlier_id(message: &Message, cause: &Cause, context: FailureContext<'_>) -> Option<String> {
+pub fn earlier_id(message: &Message, cause: &Cause, context: FailureContext<'_>) -> Option<String> {
     if !message.origin.is_rabbitmq() {
         return None;
     }

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use crate::dead_letter::trace_link::is_trace_header;
 use crate::framework::FrameworkTable;
 use crate::message::HeaderValue;
+use crate::trace_link::is_trace_header;
 
 const MAX_CAUSES: usize = 1_000;
 const MAX_HEADERS_PER_CAUSE: usize = 64;

@@ -2,17 +2,17 @@
 
 use jiff::Timestamp;
 
+use crate::broker_rules::describe_source;
 use crate::cause::row::CauseRow;
 use crate::cause::sketch::{TopValues, ValueSketch};
 use crate::cause::{
     Cause, CauseGroup, CauseStatistics, CauseSummary, CauseValues, CauseVariant, VariantSummary,
 };
-use crate::dead_letter::broker_rules::describe_source;
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::origin;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::failure::{Failure, FailureContext};
 use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Message};
+use crate::origin;
+use crate::pipeline_queues::PipelineQueues;
 use crate::time::to_epoch_seconds;
 
 /// The maximum number of values in each part of the histogram.
@@ -174,7 +174,7 @@ impl MessageStatistics {
     }
 
     /// As [`Self::values`], for a caller that has read the cause.
-    pub(crate) fn values_with_cause(
+    pub fn values_with_cause(
         &self,
         message: &Message,
         cause: CauseValues,

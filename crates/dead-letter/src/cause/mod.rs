@@ -21,18 +21,17 @@ mod vocabulary;
 use sha2::{Digest, Sha256};
 
 pub use self::chain::root_cause_offset;
-pub(crate) use self::earlier::earlier_id;
+pub use self::earlier::earlier_id;
 pub(crate) use self::similar::SimilarCauses;
 pub use self::similar::group_similar;
 pub use self::statistics::{
     CauseExample, CauseGroup, CauseStatistics, CauseSummary, CauseValues, SharedValue, VariantSummary,
 };
 pub use self::variant::CauseVariant;
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::secrets::mask_secrets;
-use crate::dead_letter::{broker_rules, envelope, origin};
-use crate::framework;
+use crate::failure::{Failure, FailureContext};
 use crate::message::{Message, truncate};
+use crate::secrets::mask_secrets;
+use crate::{broker_rules, envelope, framework, origin};
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
 const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
@@ -109,7 +108,7 @@ impl Cause {
     }
 
     /// Whether the cause of this message is known to be the same with other queues. They can only outdate an error.
-    pub(crate) fn is_same_in(&self, context: FailureContext<'_>, message: &Message) -> bool {
+    pub fn is_same_in(&self, context: FailureContext<'_>, message: &Message) -> bool {
         message.origin.is_record()
             || matches!(self, Self::Error { .. }) && !context.has_outdated_error(message)
     }

@@ -8,10 +8,10 @@ use serde::Serialize;
 use super::row::{CauseRow, SeenPeriod};
 use super::{Cause, CauseVariant, SimilarCauses, group_similar};
 use crate::cause::sketch::ValueSketch;
-use crate::dead_letter::failure::{FailureContext, publish_time};
-use crate::dead_letter::secrets::mask_secrets;
+use crate::failure::{FailureContext, publish_time};
 use crate::framework::FrameworkTable;
 use crate::message::{Message, truncate};
+use crate::secrets::mask_secrets;
 
 /// The longest attribute value that is kept, in characters.
 const MAX_VALUE: usize = 255;

@@ -3,10 +3,10 @@
 use rstest::rstest;
 
 use super::*;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::failure::FailureContext;
 use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Properties};
+use crate::pipeline_queues::PipelineQueues;
 
 fn failed(text: &str, trace: &str) -> Message {
     let headers = [("x-error-type", "Failed"), ("x-error-message", text), ("x-error-stack", trace)];

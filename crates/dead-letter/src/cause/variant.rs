@@ -7,9 +7,9 @@ use super::dependency::FailedDependency;
 use super::frame::application_frame;
 use super::reason::ReasonParts;
 use super::{Cause, VARIANT_LENGTH, hash_to_letters};
-use crate::dead_letter::secrets::mask_secrets;
 use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Message, truncate};
+use crate::secrets::mask_secrets;
 
 /// The longest part of a label, in characters.
 const MAX_LABEL_PART: usize = 100;

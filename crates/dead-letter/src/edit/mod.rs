@@ -2,6 +2,7 @@
 //! this code.
 
 pub mod by_example;
+pub mod edit_failure;
 pub mod json_difference;
 mod patch;
 mod payload_patch;
@@ -18,17 +19,17 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 pub use self::patch::JsonPatch;
-use crate::dead_letter::broker_rules::remove_earlier_values;
-use crate::dead_letter::compatibility::{ConsumerPreparation, is_signature_header};
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::kept::KeptFor;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::broker_rules::remove_earlier_values;
+use crate::compatibility::{ConsumerPreparation, is_signature_header};
+pub use crate::edit::edit_failure::EditFailure;
+use crate::failure::FailureContext;
 use crate::framework::{FrameworkTable, is_retry_state_header};
+use crate::kept::KeptFor;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
 use crate::message::{HeaderValue, Message, Outgoing};
 use crate::payload::{EnvelopeFields, Payload};
-pub use crate::settings::edit_failure::EditFailure;
+use crate::pipeline_queues::PipelineQueues;
 
 /// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
 pub const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";
@@ -140,7 +141,7 @@ impl MessageEdit {
     }
 
     /// What a user may not expect of the patch, for a message to which it is about to be applied.
-    pub(crate) fn warnings(&self, message: &Message) -> Vec<&'static str> {
+    pub fn warnings(&self, message: &Message) -> Vec<&'static str> {
         let Some(patch) = &self.patch else { return Vec::new() };
         let payload = Payload::open(message, FrameworkTable::BUILT_IN);
         let is_shadowed = patch.0.iter().any(|(path, operation)| {

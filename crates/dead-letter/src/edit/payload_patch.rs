@@ -1,11 +1,11 @@
 //! Applies a patch to the payload of a message, and rebuilds its envelopes and its compression.
 
 use super::patch::{JsonPatch, JsonText, PatchOperation};
+use crate::edit::edit_failure::EditFailure;
 use crate::framework::FrameworkTable;
 use crate::message::Message;
 use crate::message::body::{BodyError, MAX_DECODED_BYTES};
 use crate::payload::{LayerPath, Payload};
-use crate::settings::edit_failure::EditFailure;
 
 impl JsonPatch {
     /// The message must be prepared for its replay. After an error, it may be partly patched.

@@ -4,8 +4,8 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::dead_letter::rewrite::STRIPPED;
 use crate::message::body;
+use crate::rewrite::STRIPPED;
 
 fn patch(operations: &str) -> MessageEdit {
     MessageEdit {

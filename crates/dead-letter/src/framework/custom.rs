@@ -70,7 +70,7 @@ impl FrameworkTable {
         self.custom.as_ref()?.get(&column).map(String::as_str)
     }
 
-    pub(crate) fn custom_column(&self, header: &str) -> Option<FrameworkColumn> {
+    pub fn custom_column(&self, header: &str) -> Option<FrameworkColumn> {
         self.custom.as_ref()?.iter().find_map(|(column, name)| (name == header).then_some(*column))
     }
 
@@ -80,7 +80,7 @@ impl FrameworkTable {
         Self::with_row(row)
     }
 
-    pub(crate) fn payload_field(&self) -> Option<PayloadField<'_>> {
+    pub fn payload_field(&self) -> Option<PayloadField<'_>> {
         self.custom_header(FrameworkColumn::Payload).map(PayloadField::parse)
     }
 
@@ -123,7 +123,7 @@ impl FrameworkTable {
         message.properties.header(name).map(Cow::Borrowed).or_else(in_body)
     }
 
-    pub(crate) fn wrapper_warning(&self, message: &Message) -> Option<&'static str> {
+    pub fn wrapper_warning(&self, message: &Message) -> Option<&'static str> {
         let warning = "bodies are replayed with the error that they contain: if they wrap the event, name its field as payload \
                        in the file of --framework-headers, or in the pipeline's annotation redrive.dev/payload";
         let has_mark = |mark: &&str| BodyField::at(&message.body, mark).has_value();
@@ -192,9 +192,9 @@ pub(super) fn has_only_producer_headers(message: &Message) -> bool {
 /// `/event`, `base64:/event` or `text:/event`.
 #[derive(Clone, Copy, Debug)]
 pub struct PayloadField<'a> {
-    pub(crate) pointer: &'a str,
+    pub pointer: &'a str,
     /// `None` if the content must show it.
-    pub(crate) is_base64: Option<bool>,
+    pub is_base64: Option<bool>,
 }
 
 impl<'a> PayloadField<'a> {

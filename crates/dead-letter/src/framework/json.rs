@@ -35,7 +35,7 @@ pub(crate) fn is_object_or_list(json: &[u8]) -> bool {
     serde_json::from_slice::<&RawValue>(json).is_ok_and(|value| value.get().starts_with(['{', '[']))
 }
 
-pub(crate) fn to_header(value: &Value) -> HeaderValue {
+pub fn to_header(value: &Value) -> HeaderValue {
     match value {
         Value::Null => HeaderValue::Void,
         Value::Bool(value) => HeaderValue::Bool(*value),

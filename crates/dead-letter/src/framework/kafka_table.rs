@@ -10,7 +10,7 @@ use super::{FieldLocations, FrameworkFormat};
 
 /// The columns that only writers of records have.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RecordColumns {
+pub struct RecordColumns {
     /// The header with the partition of the failed record.
     pub partition: Option<&'static str>,
     /// The header with its offset.
@@ -32,7 +32,7 @@ pub(crate) struct RecordColumns {
 
 /// Where a writer puts its headers among the inherited ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum HeaderPlacement {
+pub enum HeaderPlacement {
     Appended,
     /// It appends its error, and keeps an origin that the record has already.
     OriginOnce,
@@ -76,7 +76,7 @@ pub(crate) fn binary_number_bytes(header: &str) -> Option<usize> {
 }
 
 /// Whether a writer of records puts an error message or a stack trace into this header.
-pub(crate) fn is_record_error_text(header: &str) -> bool {
+pub fn is_record_error_text(header: &str) -> bool {
     static NAMES: LazyLock<HashSet<&str>> = LazyLock::new(|| {
         let columns = RECORD_FRAMEWORKS.iter().flat_map(|row| [row.error_message, row.exception, row.frames]);
         columns

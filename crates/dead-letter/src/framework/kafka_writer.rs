@@ -7,9 +7,9 @@ use super::header_filter::HeaderFilter;
 use super::kafka_table::{HeaderPlacement, RECORD_FRAMEWORKS};
 use super::writer::REPLAYED_AT;
 use super::{FieldLocation, FrameworkFormat};
-use crate::kafka::names::is_named_after;
 use crate::message::origin::{HeaderOrder, MatchedRows};
 use crate::message::{HeaderValue, Message, MessageOrigin};
+use crate::topic_names::is_named_after;
 
 /// A row that has recorded a failure in the record.
 struct WriterCandidate<'a> {
@@ -25,9 +25,7 @@ pub(crate) fn record_rows(origin: &MessageOrigin) -> impl Iterator<Item = &'stat
 }
 
 /// Includes the writers of earlier failures.
-pub(crate) fn all_record_rows(
-    origin: &MessageOrigin,
-) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
+pub fn all_record_rows(origin: &MessageOrigin) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
     list_rows(origin.kafka().map_or(0, |record| record.rows.all)).map(|(_, row)| row)
 }
 

@@ -76,7 +76,7 @@ impl FrameworkMarker {
 }
 
 impl FieldLocation {
-    pub(crate) fn read(self, message: &Message) -> Option<HeaderValue> {
+    pub fn read(self, message: &Message) -> Option<HeaderValue> {
         let header = |name: &str| message.properties.header(name);
         let in_json = |bytes: &[u8], path: &str| json::read(bytes, path).as_ref().map(json::to_header);
         match self {
@@ -117,7 +117,7 @@ impl FieldLocation {
         }
     }
 
-    pub(crate) fn read_text(self, message: &Message) -> Option<String> {
+    pub fn read_text(self, message: &Message) -> Option<String> {
         match self {
             Self::Header(name) => newest_text(&message.origin, &message.properties, name).map(str::to_owned),
             _ => self.read(message)?.as_text().map(str::to_owned),
@@ -125,11 +125,7 @@ impl FieldLocation {
     }
 
     /// The name of a topic in a record's header.
-    pub(crate) fn read_topic<'a>(
-        self,
-        origin: &'a MessageOrigin,
-        properties: &'a Properties,
-    ) -> Option<&'a str> {
+    pub fn read_topic<'a>(self, origin: &'a MessageOrigin, properties: &'a Properties) -> Option<&'a str> {
         match self {
             Self::Header(name) => newest_text(origin, properties, name),
             Self::Address(name) => Some(properties.header(name)?.as_text()?.split_once("://topic/")?.1),
@@ -149,7 +145,7 @@ impl FieldLocation {
     }
 
     /// Whether a signature of the message would cover the value.
-    pub(crate) fn is_content(self) -> bool {
+    pub fn is_content(self) -> bool {
         matches!(self, Self::Body(_) | Self::Stamp(..))
     }
 
@@ -167,7 +163,7 @@ impl FieldLocation {
     }
 
     /// Removes the value; in a JSON body it becomes `blank`. Returns false if the body can't be edited.
-    pub(crate) fn clear(self, message: &mut Message, blank: &str) -> bool {
+    pub fn clear(self, message: &mut Message, blank: &str) -> bool {
         message.properties.headers.iter_mut().for_each(|headers| self.remove_from_headers(headers));
         match self {
             Self::Body(path) => {

@@ -21,20 +21,19 @@ pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable, Payl
 use self::header_filter::HeaderFilter;
 pub(crate) use self::kafka_headers::newest_value;
 use self::kafka_table::RECORD_FRAMEWORKS;
-pub use self::kafka_table::is_body_copy;
 pub(crate) use self::kafka_table::{
-    HeaderPlacement, RecordColumns, binary_number_bytes, is_deserialization_header, is_record_error_text,
+    HeaderPlacement, RecordColumns, binary_number_bytes, is_deserialization_header,
 };
+pub use self::kafka_table::{is_body_copy, is_record_error_text};
+pub use self::kafka_writer::all_record_rows;
 use self::kafka_writer::is_inherited_topic;
-pub(crate) use self::kafka_writer::{all_record_rows, match_record_rows, record_rows};
+pub(crate) use self::kafka_writer::{match_record_rows, record_rows};
 pub use self::location::{FieldLocation, FrameworkMarker};
 pub use self::sqs_table::is_sqs_error_text;
 pub(crate) use self::sqs_table::sqs_row;
 pub use self::suggestion::RowSuggestion;
-pub use self::table::FRAMEWORKS;
-pub(crate) use self::table::{
-    EASYNETQ, FAILURE_STAMP, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON,
-};
+pub(crate) use self::table::{EASYNETQ, FAILURE_STAMP, MASSTRANSIT_TYPE, REBUS_DETAILS, WATERMILL_REASON};
+pub use self::table::{FRAMEWORKS, SNEAKERS_INFO};
 use crate::message::broker::BrokerKind;
 use crate::message::header_types::HeaderTypes;
 use crate::message::{HeaderValue, Message, MessageOrigin};
@@ -62,17 +61,17 @@ pub struct FrameworkFormat {
     /// The queue of the failed consumer.
     pub work_queue: FieldLocations,
     /// The parts of that queue's name, which dots separate.
-    pub(crate) work_queue_parts: FieldLocations,
+    pub work_queue_parts: FieldLocations,
     /// Whether the framework can publish a dead letter with the name of its work queue as the routing key.
     pub routes_by_queue_name: bool,
     /// The topic of the failed consumer: the name of its queue, or of a fanout exchange that leads to its queue.
-    pub(crate) topic: FieldLocations,
+    pub topic: FieldLocations,
     /// The exchange, and the routing key unless it is empty, with which the consumer has received the message.
     pub origin: Option<(OriginWitness, FieldLocation, Option<FieldLocation>)>,
     /// The message's type, or the name of its task.
     pub message_type: FieldLocations,
     /// An id that is the same after each failure, if the framework does not use the property `message_id`.
-    pub(crate) id: FieldLocations,
+    pub id: FieldLocations,
     /// A counter of attempts, and the number to add for attempts that it doesn't count.
     pub attempts: Option<(FieldLocation, u64)>,
     /// State that would deny a replayed message its retries, or keep it from reaching the dead-letter queue again.
@@ -86,13 +85,13 @@ pub struct FrameworkFormat {
     /// Behaviour that a replay or a read must allow for.
     pub hazard: Option<FrameworkHazard>,
     /// The prefixes of the headers, other than error texts, that every export contains.
-    pub(crate) exported: &'static [&'static str],
+    pub exported: &'static [&'static str],
     /// Exported headers whose values an inspection counts for each cause.
-    pub(crate) counted: &'static [&'static str],
+    pub counted: &'static [&'static str],
     /// The header types that its consumers accept.
-    pub(crate) header_types: HeaderTypes,
+    pub header_types: HeaderTypes,
     /// Only for a framework that writes records.
-    pub(crate) record: Option<RecordColumns>,
+    pub record: Option<RecordColumns>,
 }
 
 /// What recorded the origin of a message.
@@ -139,7 +138,7 @@ pub enum FrameworkHazard {
 }
 
 impl FrameworkFormat {
-    pub(crate) fn applies_to(&self, message: &Message) -> bool {
+    pub fn applies_to(&self, message: &Message) -> bool {
         self.markers.is_empty() || self.markers.iter().any(|marker| marker.is_in(message))
     }
 }
@@ -155,7 +154,7 @@ pub fn rows_of(broker: BrokerKind) -> &'static [FrameworkFormat] {
 }
 
 /// The rows that describe a message and its last failure.
-pub(crate) fn formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
+pub fn formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
     formats_with(message, |_| true)
 }
 
@@ -193,7 +192,7 @@ fn unordered_rows(message: &Message) -> impl Iterator<Item = &'static FrameworkF
 }
 
 /// The row of the service that has written a dead letter. No header of a consumer then explains its failure.
-pub(crate) fn service_row(origin: &MessageOrigin) -> Option<&'static FrameworkFormat> {
+pub fn service_row(origin: &MessageOrigin) -> Option<&'static FrameworkFormat> {
     match origin {
         MessageOrigin::Sqs(sqs) => sqs_table::sqs_row_of(sqs),
         MessageOrigin::Nats(nats) => nats_table::nats_row_of(nats),
@@ -202,7 +201,7 @@ pub(crate) fn service_row(origin: &MessageOrigin) -> Option<&'static FrameworkFo
 }
 
 /// Whether several writers name different work queues, and nothing shows which of them was the last.
-pub(crate) fn has_ambiguous_writer(message: &Message, frameworks: &FrameworkTable) -> bool {
+pub fn has_ambiguous_writer(message: &Message, frameworks: &FrameworkTable) -> bool {
     let is_ambiguous = match message.origin.kafka() {
         Some(record) => record.rows.is_ambiguous,
         None => {
@@ -226,7 +225,7 @@ pub(crate) fn remove_failure_headers(message: &mut Message) {
 }
 
 /// The values of a message in one column, in the order of the rows.
-pub(crate) fn values(
+pub fn values(
     message: &Message,
     column: fn(&FrameworkFormat) -> FieldLocations,
 ) -> impl Iterator<Item = HeaderValue> {
@@ -235,7 +234,7 @@ pub(crate) fn values(
 }
 
 /// The times that the last writer has recorded, in seconds since 1970.
-pub(crate) fn failure_times(message: &Message) -> impl Iterator<Item = u64> {
+pub fn failure_times(message: &Message) -> impl Iterator<Item = u64> {
     formats_with(message, |row| !row.failure_time.is_empty()).flat_map(|row| row.failure_time).filter_map(
         |location| {
             location

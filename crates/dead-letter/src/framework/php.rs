@@ -41,7 +41,7 @@ pub fn stamp_values(body: &[u8], class: &str, property: &str) -> Option<Vec<Head
 }
 
 /// The application's message, which a failure does not change. `None` if the body is not a valid envelope.
-pub(crate) fn application_message(body: &[u8]) -> Option<Vec<u8>> {
+pub fn application_message(body: &[u8]) -> Option<Vec<u8>> {
     let input = decode(body)?;
     let (_, envelope) = PhpParser::parse(&input)?;
     Some(input[envelope.field("message")?.bytes.clone()].to_vec())

@@ -9,7 +9,6 @@ use super::FrameworkMarker::JsonBody;
 use super::table::{
     CELERY, CONSUMER, EMPTY, MASSTRANSIT, MASSTRANSIT_ENVELOPE, OTHERS, WATERMILL, WOLVERINE,
 };
-
 use crate::message::origin::{DeadLetterWriter, SqsMetadata};
 
 pub(super) static SQS_FRAMEWORKS: &[FrameworkFormat] =

@@ -33,7 +33,7 @@ pub static FRAMEWORKS: &[FrameworkFormat] = &[
 
 pub(crate) const MASSTRANSIT_TYPE: &str = "MT-Fault-MessageType";
 pub(crate) const REBUS_DETAILS: &str = "rbs2-error-details";
-pub(crate) const SNEAKERS_INFO: &str = "retry_info";
+pub const SNEAKERS_INFO: &str = "retry_info";
 pub(crate) const WATERMILL_REASON: &str = "reason_poisoned";
 /// Symfony drops a failed message that has this stamp.
 pub(crate) const FAILURE_STAMP: FieldLocation = Stamp("SentToFailureTransportStamp", "originalReceiverName");

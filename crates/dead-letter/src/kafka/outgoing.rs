@@ -30,7 +30,7 @@ pub struct OutgoingRecords {
 }
 
 impl OutgoingRecords {
-    pub(crate) fn add(&mut self, message: &Outgoing) {
+    pub fn add(&mut self, message: &Outgoing) {
         let Some(record) = message.origin.kafka() else { return };
         let source = RecordSource::of(&message.origin, &message.properties);
         self.returns_to_work_topic |= source.topic.as_ref() == Some(&message.routing_key);
@@ -52,7 +52,7 @@ impl OutgoingRecords {
 }
 
 /// Kafka limits the size of the whole record.
-pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
+pub fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
     let Outgoing { origin, properties, body, .. } = message;
     let bytes = record_size(origin, properties, body.len());
     if has_altered_name(properties) {

@@ -18,14 +18,14 @@ struct PlacedKey {
 pub struct PlacedKeys(BTreeSet<PlacedKey>);
 
 impl PlacedKeys {
-    pub(crate) fn add(&mut self, key: &[u8], partition: u32) {
+    pub fn add(&mut self, key: &[u8], partition: u32) {
         if self.0.len() < MAX_SAMPLES {
             self.0.insert(PlacedKey { hashes: hash_key(key), partition });
         }
     }
 
     /// Whether a common partitioner puts each key into its recorded partition.
-    pub(crate) fn fit(&self, partitions: u32) -> bool {
+    pub fn fit(&self, partitions: u32) -> bool {
         let fits = |key: &PlacedKey, partitioner: usize| {
             key.hashes[partitioner].checked_rem(partitions) == Some(key.partition)
         };

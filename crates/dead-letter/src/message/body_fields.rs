@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 
 /// The result of `bodyType` in an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FieldType {
+pub enum FieldType {
     Object,
     Array,
     String,
@@ -23,7 +23,7 @@ pub(crate) enum FieldType {
 }
 
 impl FieldType {
-    pub(crate) const ALL: [Self; 8] = [
+    pub const ALL: [Self; 8] = [
         Self::Object,
         Self::Array,
         Self::String,
@@ -34,17 +34,17 @@ impl FieldType {
         Self::Invalid,
     ];
 
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         ["object", "array", "string", "number", "boolean", "null", "missing", "invalid"][self as usize]
     }
 }
 
 /// A JSON string, which is copied only if it has escapes.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct JsonString<'a>(#[serde(borrow)] pub(crate) Cow<'a, str>);
+pub struct JsonString<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
 /// A body or one of its values.
-pub(crate) enum BodyField<'a> {
+pub enum BodyField<'a> {
     /// An object that is already parsed.
     Fields(BTreeMap<JsonString<'a>, &'a RawValue>),
     Raw(&'a RawValue),
@@ -53,7 +53,7 @@ pub(crate) enum BodyField<'a> {
 }
 
 impl<'a> BodyField<'a> {
-    pub(crate) fn of_body(body: &'a [u8]) -> Self {
+    pub fn of_body(body: &'a [u8]) -> Self {
         let Ok(text) = std::str::from_utf8(body) else { return Self::Invalid };
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let parsed = match text.starts_with('{') {
@@ -64,7 +64,7 @@ impl<'a> BodyField<'a> {
     }
 
     /// The value at a JSON Pointer (RFC 6901).
-    pub(crate) fn at(body: &'a [u8], pointer: &str) -> Self {
+    pub fn at(body: &'a [u8], pointer: &str) -> Self {
         pointer_names(pointer).fold(Self::of_body(body), |parent, name| {
             let child = match parent {
                 Self::Invalid => return parent,
@@ -79,13 +79,13 @@ impl<'a> BodyField<'a> {
     }
 
     /// Where the value at a pointer is written. `None` for the whole body.
-    pub(crate) fn range(body: &'a [u8], pointer: &str) -> Option<Range<usize>> {
+    pub fn range(body: &'a [u8], pointer: &str) -> Option<Range<usize>> {
         let Self::Raw(raw) = Self::at(body, pointer) else { return None };
         let start = raw.get().as_ptr().addr() - body.as_ptr().addr();
         (!pointer.is_empty()).then_some(start..start + raw.get().len())
     }
 
-    pub(crate) fn exists(&self) -> bool {
+    pub fn exists(&self) -> bool {
         !matches!(self, Self::Missing | Self::Invalid)
     }
 
@@ -93,7 +93,7 @@ impl<'a> BodyField<'a> {
         self.exists() && self.field_type() != FieldType::Null
     }
 
-    pub(crate) fn field_type(&self) -> FieldType {
+    pub fn field_type(&self) -> FieldType {
         match self {
             Self::Fields(_) => FieldType::Object,
             Self::Missing => FieldType::Missing,
@@ -109,26 +109,26 @@ impl<'a> BodyField<'a> {
         }
     }
 
-    pub(crate) fn as_string(&self) -> Option<Cow<'a, str>> {
+    pub fn as_string(&self) -> Option<Cow<'a, str>> {
         let Self::Raw(raw) = *self else { return None };
         serde_json::from_str(raw.get()).ok().map(|JsonString(text)| text)
     }
 
     /// A number as it is written.
-    pub(crate) fn as_number(&self) -> Option<&'a str> {
+    pub fn as_number(&self) -> Option<&'a str> {
         let Self::Raw(raw) = *self else { return None };
         (self.field_type() == FieldType::Number).then_some(raw.get())
     }
 
     /// For the three items of a Celery task: its arguments, its keyword arguments and its options.
-    pub(crate) fn with_positions_as_fields(self) -> Self {
+    pub fn with_positions_as_fields(self) -> Self {
         let Self::Raw(raw) = self else { return self };
         let Ok(items) = serde_json::from_str::<[&RawValue; 3]>(raw.get()) else { return self };
         Self::Fields(["0", "1", "2"].map(|name| JsonString(name.into())).into_iter().zip(items).collect())
     }
 
     /// The fields of an object. If a name is repeated, its last value applies.
-    pub(crate) fn into_fields(self) -> BTreeMap<JsonString<'a>, &'a RawValue> {
+    pub fn into_fields(self) -> BTreeMap<JsonString<'a>, &'a RawValue> {
         match self {
             Self::Fields(fields) => fields,
             Self::Raw(raw) => serde_json::from_str(raw.get()).unwrap_or_default(),
@@ -137,15 +137,15 @@ impl<'a> BodyField<'a> {
     }
 }
 
-pub(crate) fn is_pointer(text: &str) -> bool {
+pub fn is_pointer(text: &str) -> bool {
     (text.is_empty() || text.starts_with('/'))
         && text.split('~').skip(1).all(|rest| rest.starts_with(['0', '1']))
 }
 
-pub(crate) fn pointer_names(pointer: &str) -> impl Iterator<Item = String> {
+pub fn pointer_names(pointer: &str) -> impl Iterator<Item = String> {
     pointer.split('/').skip(1).map(|name| name.replace("~1", "/").replace("~0", "~"))
 }
 
-pub(crate) fn to_pointer(names: &[String]) -> String {
+pub fn to_pointer(names: &[String]) -> String {
     names.iter().flat_map(|name| ["/".to_owned(), name.replace('~', "~0").replace('/', "~1")]).collect()
 }

@@ -1,7 +1,7 @@
 //! The brokers that Redrive supports.
 
 /// On SQS, where each send makes a new id: the id of the dead letter that was kept or restored. A replay removes it.
-pub(crate) const SOURCE_ID: &str = "x-redrive-source-id";
+pub const SOURCE_ID: &str = "x-redrive-source-id";
 
 /// Match it without a wildcard, so that the compiler lists the places for a new broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub enum BrokerKind {
 }
 
 impl BrokerKind {
-    pub(crate) const ALL: [Self; 4] = [Self::RabbitMq, Self::Kafka, Self::Sqs, Self::Nats];
+    pub const ALL: [Self; 4] = [Self::RabbitMq, Self::Kafka, Self::Sqs, Self::Nats];
 
     /// Whether clients must encode a body that is not text.
     pub(crate) fn carries_only_text(self) -> bool {

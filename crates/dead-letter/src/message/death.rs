@@ -32,7 +32,7 @@ pub struct Death {
     pub time: Option<u64>,
 }
 
-/// A message's dead-lettering history.
+/// A message's dead-lettering timeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deaths {
     /// The first death, as far as it is known.
@@ -46,7 +46,7 @@ pub struct Deaths {
     pub time: Option<u64>,
 }
 
-/// Reads a message's dead-lettering history from its headers.
+/// Reads a message's dead-lettering timeline from its headers.
 #[must_use]
 pub fn deaths(message: &Message) -> Deaths {
     let entries = tables(message.properties.header(DEATHS)).map(entry).filter_map(known).collect();
@@ -54,7 +54,7 @@ pub fn deaths(message: &Message) -> Deaths {
 }
 
 /// The last death, as [`Deaths::last`], without the rest.
-pub(crate) fn last(message: &Message) -> Option<Death> {
+pub fn last(message: &Message) -> Option<Death> {
     let newest = || tables(message.properties.header(DEATHS)).next();
     let read =
         |header, key| message.properties.header(header).and_then(text).or_else(|| text(newest()?.get(key)?));
@@ -66,7 +66,7 @@ pub(crate) fn last(message: &Message) -> Option<Death> {
 }
 
 /// The queue of [`first`], without the rest.
-pub(crate) fn first_queue(message: &Message) -> Option<String> {
+pub fn first_queue(message: &Message) -> Option<String> {
     message.properties.header("x-first-death-queue").and_then(text).or_else(|| first(message)?.queue)
 }
 
@@ -76,7 +76,7 @@ pub fn queues(message: &Message) -> impl Iterator<Item = String> {
 }
 
 /// How often consumers have rejected a message, in all queues.
-pub(crate) fn rejections(message: &Message) -> u64 {
+pub fn rejections(message: &Message) -> u64 {
     let entries = tables(message.properties.header(DEATHS));
     let rejected = entries.filter(|entry| entry.get("reason").and_then(text).as_deref() == Some("rejected"));
     rejected.filter_map(|entry| entry.get("count")?.as_count()).fold(0, u64::saturating_add)
@@ -110,7 +110,7 @@ pub fn last_time(message: &Message) -> Option<u64> {
 }
 
 /// The earliest time of all deaths.
-pub(crate) fn first_time(message: &Message) -> Option<u64> {
+pub fn first_time(message: &Message) -> Option<u64> {
     tables(message.properties.header(DEATHS)).filter_map(time).min()
 }
 

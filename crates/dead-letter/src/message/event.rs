@@ -1,8 +1,8 @@
-//! The entries of the history that the console shows.
+//! The entries of the timeline that the console shows.
 
 use serde::{Deserialize, Serialize};
 
-/// One event in a message's history.
+/// One event in a message's timeline.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct MessageEvent {
     pub time: Option<u64>,

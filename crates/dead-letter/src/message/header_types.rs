@@ -63,7 +63,7 @@ pub fn read_integer(value: &HeaderValue) -> Option<u64> {
 }
 
 /// A list of strings in either form, up to the first item that is not a string.
-pub(crate) fn read_list(value: &HeaderValue) -> Option<Vec<String>> {
+pub fn read_list(value: &HeaderValue) -> Option<Vec<String>> {
     match value {
         HeaderValue::Array(items) => {
             Some(items.iter().map_while(HeaderValue::as_text).map(str::to_owned).collect())

@@ -1,7 +1,7 @@
 //! A message of any broker: the fields of AMQP 0.9.1, and its [`MessageOrigin`].
 
 pub mod body;
-pub(crate) mod body_fields;
+pub mod body_fields;
 pub mod broker;
 pub mod death;
 pub mod event;
@@ -10,7 +10,7 @@ pub mod header_types;
 pub mod id;
 pub mod missing_target;
 pub mod origin;
-pub(crate) mod publishing;
+pub mod publishing;
 pub mod repeats;
 pub mod replay_header;
 pub mod size;
@@ -167,7 +167,7 @@ impl HeaderValue {
     }
 
     /// A field of a table.
-    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+    pub fn field(&self, name: &str) -> Option<&Self> {
         if let Self::Table(table) = self { table.get(name) } else { None }
     }
 
@@ -229,7 +229,7 @@ impl HeaderValue {
 
 /// Seconds since 1970. AMQP prescribes seconds, but many publishers write milliseconds, microseconds or nanoseconds,
 /// and some write zero for no time.
-pub(crate) fn to_seconds(mut time: u64) -> Option<u64> {
+pub fn to_seconds(mut time: u64) -> Option<u64> {
     // The year 5138 in seconds, and 1973 in milliseconds.
     while time >= 100_000_000_000 {
         time /= 1_000;

@@ -48,14 +48,14 @@ pub enum Unmovable {
 
 /// An [`Unmovable`], with the explanation of the broker that has found it.
 #[derive(Debug)]
-pub(crate) struct MoveRefusal {
-    pub(crate) kind: Unmovable,
+pub struct MoveRefusal {
+    pub kind: Unmovable,
     /// Continues "because". It has no content of the message.
-    pub(crate) reason: Option<&'static str>,
+    pub reason: Option<&'static str>,
 }
 
 impl Unmovable {
-    pub(crate) fn because(self, reason: &'static str) -> MoveRefusal {
+    pub fn because(self, reason: &'static str) -> MoveRefusal {
         MoveRefusal { kind: self, reason: Some(reason) }
     }
 }

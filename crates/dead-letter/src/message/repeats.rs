@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Later keys are compared only with these.
-pub(crate) const MAX_KEYS: usize = 100_000;
+pub const MAX_KEYS: usize = 100_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RepeatedKeys {
@@ -15,7 +15,7 @@ pub struct RepeatedKeys {
 }
 
 impl RepeatedKeys {
-    pub(crate) fn add(&mut self, key: impl Hash, owner: impl Hash) {
+    pub fn add(&mut self, key: impl Hash, owner: impl Hash) {
         let key = to_hash(key);
         let owner = to_hash(owner);
         self.has_repeats |= self.owners.get(&key).is_some_and(|first| *first != owner);

@@ -13,9 +13,9 @@ pub(crate) const TESTS: &str = "x-redrive-test-count";
 /// How many of the automatic replays used no attempt, a whole number. Absent if none did.
 pub const EXCUSED: &str = "x-redrive-excused-count";
 /// How many of those replays recovery has made only because of a rollout, a whole number. Absent if it has made none.
-pub(crate) const ROLLOUT_REPEATS: &str = "x-redrive-rollout-count";
+pub const ROLLOUT_REPEATS: &str = "x-redrive-rollout-count";
 /// How many retries the circuit breaker has skipped, a whole number. Absent if it has skipped none.
-pub(crate) const SKIPPED_RETRIES: &str = "x-redrive-skipped-retries";
+pub const SKIPPED_RETRIES: &str = "x-redrive-skipped-retries";
 /// `CAUSE/N`: the message's cause before its last automatic replay, and how many replays have tested that cause
 /// while other messages succeeded.
 pub const SAME_CAUSE: &str = "x-redrive-same-cause";

@@ -74,7 +74,7 @@ impl OutgoingSubjects {
     }
 
     /// An upper bound for the number of messages with one subject.
-    pub(crate) fn max_per_subject(&self) -> u64 {
+    pub fn max_per_subject(&self) -> u64 {
         self.by_hash.values().copied().max().unwrap_or_default()
     }
 
@@ -95,7 +95,7 @@ fn widen_filter(filter: &str, subject: &str) -> String {
     tokens.join(".")
 }
 
-pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
+pub fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
     if purpose == Purpose::Quarantine {
         return Ok(());
     }
@@ -118,7 +118,7 @@ pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<
 }
 
 /// The sequences of a DLQ begin at the time of its creation, in microseconds.
-pub(crate) fn replay_warning(origin: &MessageOrigin) -> Option<&'static str> {
+pub fn replay_warning(origin: &MessageOrigin) -> Option<&'static str> {
     let nats = origin.nats()?;
     (nats.failed_at.micros() < nats.sequence).then_some(
         "some messages have failed before this queue existed, so an earlier pipeline or another \

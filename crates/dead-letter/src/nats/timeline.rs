@@ -1,4 +1,4 @@
-//! The history of a dead letter.
+//! The timeline of a dead letter.
 
 use crate::message::event::MessageEvent;
 use crate::message::origin::{AdvisoryKind, NatsMetadata, NatsTime};

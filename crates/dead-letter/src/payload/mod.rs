@@ -6,9 +6,7 @@
 
 mod envelope;
 mod envelope_fields;
-mod table;
-#[cfg(test)]
-mod tests;
+pub mod table;
 
 use self::envelope::ContentPlace;
 pub use self::envelope_fields::EnvelopeFields;
@@ -35,9 +33,9 @@ struct OpenedEnvelope<'a> {
 
 /// A path within one layer. The outermost envelope is layer 0, and the payload is the last.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct LayerPath<'p> {
-    pub(crate) layer: usize,
-    pub(crate) names: &'p [String],
+pub struct LayerPath<'p> {
+    pub layer: usize,
+    pub names: &'p [String],
 }
 
 impl<'a> Payload<'a> {
@@ -77,14 +75,14 @@ impl<'a> Payload<'a> {
     }
 
     /// The text of the envelopes, without their content.
-    pub(crate) fn envelope_text(&self) -> Vec<u8> {
+    pub fn envelope_text(&self) -> Vec<u8> {
         let parts = self.envelopes.iter().flat_map(|OpenedEnvelope { body, place }| {
             [&body.bytes[..place.range.start], &body.bytes[place.range.end..]]
         });
         Vec::from_iter(parts).concat()
     }
 
-    pub(crate) fn is_task(&self) -> bool {
+    pub fn is_task(&self) -> bool {
         self.envelope_names().next() == Some(table::CELERY)
     }
 
@@ -98,7 +96,7 @@ impl<'a> Payload<'a> {
         })
     }
 
-    pub(crate) fn layer(&self, layer: usize) -> Result<&DecodedBody<'a>, BodyError> {
+    pub fn layer(&self, layer: usize) -> Result<&DecodedBody<'a>, BodyError> {
         match self.envelopes.get(layer) {
             Some(envelope) => Ok(&envelope.body),
             None => self.content.as_ref().map_err(|error| *error),
@@ -106,7 +104,7 @@ impl<'a> Payload<'a> {
     }
 
     /// As [`Self::layer`]. Nothing can be concluded from wrapped bytes in an unknown format, such as a pickled task.
-    pub(crate) fn readable_layer(&self, layer: usize) -> Result<&[u8], BodyError> {
+    pub fn readable_layer(&self, layer: usize) -> Result<&[u8], BodyError> {
         let body = self.layer(layer)?;
         match self.envelope_names().next() {
             Some(name) if body.is_binary => Err(BodyError::Envelope(name)),
@@ -115,7 +113,7 @@ impl<'a> Payload<'a> {
     }
 
     /// Why a text that the payload does not show may still be in it.
-    pub(crate) fn why_text_is_opaque(&self) -> Option<BodyError> {
+    pub fn why_text_is_opaque(&self) -> Option<BodyError> {
         let DecodedBody { bytes, is_binary, .. } = self.content().ok()?;
         let unquoted = bytes.strip_prefix(b"\"").and_then(|rest| rest.strip_suffix(b"\"")).unwrap_or(bytes);
         if *is_binary {
@@ -125,7 +123,7 @@ impl<'a> Payload<'a> {
     }
 
     /// Why a field that the payload does not show may still be in it.
-    pub(crate) fn why_fields_are_opaque(&self) -> Option<BodyError> {
+    pub fn why_fields_are_opaque(&self) -> Option<BodyError> {
         let bytes = self.content().ok()?.bytes.trim_ascii_start();
         let is_json = |text: String| text.trim_start().starts_with(['{', '[']);
         let is_encoded_twice = bytes.starts_with(b"\"") && serde_json::from_slice(bytes).is_ok_and(is_json);
@@ -134,12 +132,12 @@ impl<'a> Payload<'a> {
             .or_else(|| self.why_text_is_opaque())
     }
 
-    pub(crate) fn innermost_layer(&self) -> usize {
+    pub fn innermost_layer(&self) -> usize {
         self.envelopes.len()
     }
 
     /// A path that continues below an envelope's content leads into that content.
-    pub(crate) fn locate<'p>(&self, mut names: &'p [String]) -> LayerPath<'p> {
+    pub fn locate<'p>(&self, mut names: &'p [String]) -> LayerPath<'p> {
         for (layer, envelope) in self.envelopes.iter().enumerate() {
             let to_content = envelope.place.path.as_slice();
             match names.strip_prefix(to_content) {
@@ -161,13 +159,13 @@ impl<'a> Payload<'a> {
         self.content().is_ok_and(|content| BodyField::at(&content.bytes, &to_pointer(names)).exists())
     }
 
-    pub(crate) fn field(&self, names: &[String]) -> Result<BodyField<'_>, BodyError> {
+    pub fn field(&self, names: &[String]) -> Result<BodyField<'_>, BodyError> {
         let LayerPath { layer, names } = self.locate(names);
         Ok(BodyField::at(self.readable_layer(layer)?, &to_pointer(names)))
     }
 
     /// The path through the envelopes, if the payload has a field that the plain path does not reach.
-    pub(crate) fn path_to_shadowed(&self, names: &[String]) -> Option<Vec<String>> {
+    pub fn path_to_shadowed(&self, names: &[String]) -> Option<Vec<String>> {
         let found = self.locate(names);
         let is_diverted = found.layer < self.innermost_layer() || found.names.len() < names.len();
         let to_content = self.envelopes.iter().flat_map(|envelope| &envelope.place.path);
@@ -192,7 +190,7 @@ impl<'a> Payload<'a> {
         self.envelopes.get(path.layer).is_some_and(|envelope| envelope.place.path == path.names)
     }
 
-    pub(crate) fn envelope_fields(&self) -> EnvelopeFields {
+    pub fn envelope_fields(&self) -> EnvelopeFields {
         let mut fields = EnvelopeFields::default();
         for OpenedEnvelope { body, place } in &self.envelopes {
             fields.to_payload += &to_pointer(&place.path);
@@ -205,7 +203,7 @@ impl<'a> Payload<'a> {
     }
 
     /// A key prefers the payload's field, because most envelopes get new ids at each delivery.
-    pub(crate) fn locate_key<'p>(&self, names: &'p [String]) -> LayerPath<'p> {
+    pub fn locate_key<'p>(&self, names: &'p [String]) -> LayerPath<'p> {
         let found = self.locate(names);
         match self.envelopes.get(found.layer) {
             Some(envelope) if !envelope.place.row.shadows_keys && self.has_in_content(names) => {
@@ -216,7 +214,7 @@ impl<'a> Payload<'a> {
     }
 
     /// The body of the message with other bytes in one layer. `None` if a layer was converted from another format.
-    pub(crate) fn rebuild(&self, layer: usize, bytes: Vec<u8>) -> Option<Vec<u8>> {
+    pub fn rebuild(&self, layer: usize, bytes: Vec<u8>) -> Option<Vec<u8>> {
         let encode = |like: &DecodedBody<'_>, bytes: Vec<u8>| match like.compression {
             _ if like.format.converted_from().is_some() => None,
             Some(compression) => compression.compress(&bytes).ok(),
@@ -230,7 +228,7 @@ impl<'a> Payload<'a> {
 }
 
 /// Replaces a body that the user's row describes as a wrapper by its event. False if that may not be the original.
-pub(crate) fn remove_custom_wrappers(message: &mut Message, frameworks: &FrameworkTable) -> bool {
+pub fn remove_custom_wrappers(message: &mut Message, frameworks: &FrameworkTable) -> bool {
     let Some(field) = frameworks.payload_field() else { return true };
     let payload = Payload::open(message, frameworks);
     let wrappers =

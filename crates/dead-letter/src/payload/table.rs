@@ -19,8 +19,8 @@ pub(super) enum ContentEncoding {
 }
 
 #[derive(Debug)]
-pub(super) struct EnvelopeRow {
-    pub(super) name: &'static str,
+pub struct EnvelopeRow {
+    pub name: &'static str,
     /// Text without which a body is not parsed.
     marker: &'static str,
     /// Pointers that must exist, each with the start of its string unless that is empty.
@@ -63,7 +63,7 @@ pub(super) const S3_POINTER: EnvelopeRow =
 pub(super) const S3_POINTER_HEADERS: [&str; 3] =
     ["ExtendedPayloadSize", "SQSLargePayloadSize", "S3MessageBodyKey"];
 
-pub(super) static ENVELOPES: &[EnvelopeRow] = &[
+pub static ENVELOPES: &[EnvelopeRow] = &[
     EnvelopeRow {
         name: "SNS notification",
         marker: "\"TopicArn\"",
@@ -153,7 +153,7 @@ pub(super) static ENVELOPES: &[EnvelopeRow] = &[
     },
 ];
 
-pub(super) fn find_row(body: &[u8]) -> Option<&'static EnvelopeRow> {
+pub fn find_row(body: &[u8]) -> Option<&'static EnvelopeRow> {
     static MARKERS: LazyLock<Option<Regex>> = LazyLock::new(|| {
         Regex::new(&Vec::from_iter(ENVELOPES.iter().map(|row| regex::escape(row.marker))).join("|")).ok()
     });

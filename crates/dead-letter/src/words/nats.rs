@@ -2,7 +2,7 @@
 
 use crate::words::{BrokerSentences, BrokerWords};
 
-pub(crate) const WORDS: BrokerWords = BrokerWords {
+pub const WORDS: BrokerWords = BrokerWords {
     product: "NATS",
     work_queue: "consumer",
     work_queues: "consumers",

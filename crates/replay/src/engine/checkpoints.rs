@@ -6,13 +6,13 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::{CommandNumber, EngineCommand};
 use super::outbox::Outbox;
 use super::progress::RunProgress;
 use super::retry::RetryBackoff;
 use crate::settings::RunPace;
-use crate::time::TimestampExt;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// Bounds how long a run that is slower than its pace takes to notice a failing store, or to apply a wider window.

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+
 use super::options::DrainedRead;
 use super::outcome::Checkpoint;
-use crate::message::fingerprint::Fingerprint;
 use crate::selection::message_groups::GroupKey;
 use crate::settings::KeptReason;
 

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::{CONFIRM_TIMEOUT, Engine, EnginePhase, Haste, PassNotice, TargetObservation, TargetQueueState};
 use crate::exits::{TargetExpiry, TargetPermit};
-use crate::time::TimestampExt;
 
 /// How long a run that must end still waits for consumers. A pod has 30 seconds to terminate.
 const MAX_WAIT_AT_END: Duration = Duration::from_secs(22);

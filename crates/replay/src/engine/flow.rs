@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::{CommandNumber, EngineCommand, MessageLabel, Tag};
 use super::kept_originals::{KeptOriginal, KeptOriginals};
@@ -14,7 +15,6 @@ use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
 use super::progress::RunProgress;
 use super::retry::RetryBackoff;
-use crate::time::TimestampExt;
 
 /// The time limit for a confirm, and for a pass to settle.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);

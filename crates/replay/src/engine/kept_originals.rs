@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::Tag;
 use crate::exits::TargetExpiry;
 use crate::settings::thresholds::STATISTICS_INTERVAL;
-use crate::time::TimestampExt;
 
 /// How much later than usual a busy broker may count an acknowledgement.
 const ACK_GRACE_PERIOD: Duration = Duration::from_secs(10);

@@ -39,14 +39,13 @@ pub use event::{
     Tag, TargetQueueState,
 };
 pub use flow::CONFIRM_TIMEOUT;
+use jiff::Timestamp;
 pub(crate) use moving::PassPermit;
 pub use notice::PassEnd;
 pub(crate) use notice::PassNotice;
 pub use options::{DrainedRead, EngineOptions, ReadExtent, TargetObservation};
 pub(crate) use queue_checks::MIN_CHECK_INTERVAL;
 pub(crate) use settling::Haste;
-
-use jiff::Timestamp;
 
 use self::checkpoints::Checkpoints;
 use self::flow::Flow;

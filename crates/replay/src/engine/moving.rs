@@ -4,10 +4,10 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::{Engine, EngineCommand, EnginePhase, PassEnd, PassNotice, Tag};
 use crate::selection::message_groups::GroupKey;
-use crate::time::TimestampExt;
 
 /// What the policies of a run permit in one step.
 #[derive(Debug)]

@@ -1,9 +1,10 @@
 //! Settings of the engine that follow from the plan, the target and earlier workers.
 
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::BrokerWords;
+
 use crate::exits::{TargetExpiry, TargetPermit};
-use crate::message::broker::BrokerKind;
 use crate::settings::RunFence;
-use crate::words::BrokerWords;
 
 #[derive(Clone, Debug, Default)]
 pub struct EngineOptions {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::Engine;
 use super::event::{CommandNumber, EngineCommand};
 use super::outbox::Outbox;
 use crate::results::replay_guard::DepthCheck;
-use crate::time::TimestampExt;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum interval, however short the batches are.

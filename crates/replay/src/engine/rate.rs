@@ -8,9 +8,9 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use crate::settings::RunPace;
-use crate::time::TimestampExt;
 
 /// The maximum capacity of the bucket, in seconds of the rate.
 const MOST: f64 = 0.1;

@@ -1,11 +1,11 @@
 //! The end of a pass: its messages in flight settle, and the held ones are requeued.
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::pass::ConsumerState;
 use super::queue_checks::QueueChecks;
 use super::{CONFIRM_TIMEOUT, Engine, EngineCommand, EnginePhase, PassEnd, PassNotice, PassPermit};
-use crate::time::TimestampExt;
 
 /// How long a pass may take to end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

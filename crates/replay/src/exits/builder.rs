@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
 
 use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, describe_time};
-use crate::words::BrokerWords;
 
 /// Each `cause` continues the `label`.
 pub struct ExitBuilder<'a> {

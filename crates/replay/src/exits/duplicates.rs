@@ -2,11 +2,11 @@
 //!
 //! `plan::full_queue` refuses a queue that is already full. This exit covers one that fills up during the run.
 
+use redrive_dead_letter::capabilities::Capabilities;
 use redrive_topology::finding_code::FindingCode;
 
 use super::vhost::VhostState;
 use super::{ExitEffect, ExitKind, ExitQuery, PaceRule, TargetExit, TargetExits};
-use crate::capabilities::Capabilities;
 
 /// `None` if the replayed queue pushes out nothing, or no message can return to it. `listed` has all other exits.
 pub(super) fn duplicate_exit(

@@ -30,6 +30,8 @@ mod vhost;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::finding_code::FindingCode;
 
 pub use self::builder::ExitBuilder;
@@ -44,10 +46,8 @@ use self::queue_exits::QueueExits;
 use self::reached::reached_queues;
 pub(crate) use self::vhost::LengthLimits;
 pub use self::vhost::{QueueStatistics, VhostState};
-use crate::capabilities::Capabilities;
 use crate::settings::ReplayTarget;
 use crate::settings::setting_names::SettingNames;
-use crate::words::BrokerWords;
 
 /// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
 pub const MIN_RETENTION: Duration = Duration::from_secs(3_600);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use redrive_dead_letter::message::Outgoing;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::statistics::{MAX_STATISTICS_DELAY, STATISTICS_DELAY};
 
@@ -16,7 +17,6 @@ use super::shortened_ttl::ShortenedTtls;
 use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
 use super::{ExitEffect, ExitQuery, RunDepth, TargetExit, TargetExits, TargetUse, list_exits};
-use crate::message::Outgoing;
 
 /// The maximum number of exits that a result names.
 const MAX_UNVERIFIED: usize = 4;

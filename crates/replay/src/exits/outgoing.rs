@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::kafka::outgoing::OutgoingRecords;
-use crate::message::broker::BrokerKind;
-use crate::message::{Outgoing, size};
-use crate::nats::outgoing::{OutgoingSubjects, subject_and_size};
-use crate::sqs::format::{NewMessage, SendRefusal, SendTarget};
+use redrive_dead_letter::kafka::outgoing::OutgoingRecords;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::{Outgoing, size};
+use redrive_dead_letter::nats::outgoing::{OutgoingSubjects, subject_and_size};
+use redrive_dead_letter::sqs::format::{NewMessage, SendRefusal, SendTarget};
 
 /// The maximum number of routing keys whose routes are followed.
 pub(super) const MAX_KEYS: usize = 1_000;

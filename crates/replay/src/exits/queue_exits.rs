@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::capabilities::Capabilities;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Destination, QueueType};
 use redrive_topology::routes::dropping::is_marked;
@@ -14,7 +15,6 @@ use super::pace::{PaceRule, describe_time};
 use super::remedy::{RESTORE_ROUTE, choose_target, test_first};
 use super::vhost::{VhostQueue, VhostState};
 use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetExits, TargetUse};
-use crate::capabilities::Capabilities;
 
 /// The shortest TTL that pacing can protect: checks of a queue's depth are too slow for a shorter one.
 const MIN_PACED_TTL: Duration = Duration::from_secs(1);

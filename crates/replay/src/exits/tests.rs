@@ -5,13 +5,13 @@ mod route_changes;
 
 use std::time::Duration;
 
+use redrive_dead_letter::message::{MessageOrigin, Outgoing, Properties};
 use redrive_topology::model::{Arg, Args, Binding, Destination, QueueType};
 use redrive_topology::observed::{Observed, ObservedExchange, ObservedQueue, Totals};
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::message::{MessageOrigin, Outgoing, Properties};
 use crate::settings::setting_names::assert_names_no_field;
 
 fn to_args(object: &Value) -> Args {

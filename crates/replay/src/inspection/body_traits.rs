@@ -7,9 +7,10 @@ mod tests;
 use std::fmt;
 use std::str::FromStr;
 
+use redrive_dead_letter::message::body::MAX_DECODED_BYTES;
+use redrive_dead_letter::message::body_fields::{BodyField, FieldType, is_pointer, pointer_names};
+
 pub use self::statistics::BodyStatistics;
-use crate::message::body::MAX_DECODED_BYTES;
-use crate::message::body_fields::{BodyField, FieldType, is_pointer, pointer_names};
 
 /// A condition on one field of a body. Its string form is a token for URLs.
 #[derive(Clone, Debug, PartialEq, Eq)]

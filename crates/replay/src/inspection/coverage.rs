@@ -3,8 +3,9 @@
 //! No conclusion rests on RabbitMQ's statistics. They lag by five seconds, and can show the messages of an earlier
 //! reader as unacknowledged.
 
+use redrive_dead_letter::words::BrokerWords;
+
 use crate::settings::setting_names::SettingNames;
-use crate::words::BrokerWords;
 
 /// How much of a queue a read has seen. Messages that arrive after its start don't count.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,6 +8,11 @@ mod read;
 mod tests;
 mod write;
 
+use redrive_dead_letter::broker_rules::remove_earlier_values;
+use redrive_dead_letter::cause::CauseVariant;
+use redrive_dead_letter::framework::{FrameworkTable, is_body_copy};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -16,38 +21,6 @@ pub use self::integrity::LineIntegrity;
 pub use self::read::{ExportLineError, ExportReader, ParsedExportLine};
 use self::write::ExportedText;
 pub use self::write::MessageLine;
-use crate::cause::CauseVariant;
-use crate::dead_letter::broker_rules::remove_earlier_values;
-use crate::dead_letter::pipeline_queues::OWN_HEADERS;
-use crate::framework::{
-    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, all_record_rows, is_body_copy, is_record_error_text,
-    service_row,
-};
-use crate::message::fingerprint::Fingerprint;
-use crate::message::{Message, MessageOrigin};
-
-/// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
-const FAILURE_HEADERS: [&str; 6] =
-    ["x-death", "x-first-death-", "x-last-death-", "x-delivery-count", "x-acquired-count", OWN_HEADERS];
-
-impl FrameworkTable {
-    /// Whether RabbitMQ, Redrive or a client library records a failure in this header.
-    pub fn is_failure_header(&self, name: &str) -> bool {
-        let mut starts = FAILURE_HEADERS.iter().chain(FRAMEWORKS.iter().flat_map(|row| row.exported));
-        // The header of Sneakers also contains all headers of the application.
-        self.custom_column(name).is_some()
-            || self.is_amqp_error_text(name) && name != SNEAKERS_INFO
-            || starts.any(|start| name.starts_with(start))
-    }
-
-    /// Includes the headers of its writer on Kafka, SQS or NATS. Elsewhere, those names are the application's.
-    pub fn is_failure_header_in(&self, origin: &MessageOrigin, name: &str) -> bool {
-        all_record_rows(origin).flat_map(|row| row.exported).any(|start| name.starts_with(start))
-            || origin.is_record() && is_record_error_text(name)
-            || service_row(origin).is_some_and(|row| row.exported.contains(&name))
-            || self.is_failure_header(name)
-    }
-}
 
 /// What an export may contain.
 #[derive(Clone, Debug)]

@@ -6,20 +6,21 @@ mod tests;
 use std::fmt;
 use std::str::FromStr;
 
+use redrive_dead_letter::broker_rules::record_key;
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::edit::is_managed_header;
+use redrive_dead_letter::envelope;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::body::MAX_DECODED_BYTES;
+use redrive_dead_letter::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::{HeaderValue, Message, Properties};
+use redrive_dead_letter::payload::Payload;
+
 use super::header_text::to_text;
-use crate::capabilities::Capabilities;
-use crate::dead_letter::broker_rules::record_key;
-use crate::dead_letter::envelope;
-use crate::dead_letter::failure::FailureContext;
-use crate::edit::is_managed_header;
-use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
 use crate::inspection::search::{SearchGaps, is_uuid};
-use crate::message::body::MAX_DECODED_BYTES;
-use crate::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
-use crate::message::broker::BrokerKind;
-use crate::message::{HeaderValue, Message, Properties};
-use crate::payload::Payload;
 
 /// The longest pointer or header name, in bytes.
 const MAX_LOCATION_BYTES: usize = 127;

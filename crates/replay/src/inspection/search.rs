@@ -6,22 +6,21 @@ mod tests;
 use std::borrow::Cow;
 use std::ops::{AddAssign, Range};
 
+use redrive_dead_letter::broker_rules::record_key;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::body::text::{readings, unescape_json};
+use redrive_dead_letter::message::body::{BodyError, BodyFormat, Compression};
+use redrive_dead_letter::message::{HeaderValue, Message, body, truncate};
+use redrive_dead_letter::origin;
+use redrive_dead_letter::payload::Payload;
+use redrive_dead_letter::rewrite::header::KEPT_FOR;
+use redrive_dead_letter::secrets::mask_secrets;
+use redrive_dead_letter::words::BrokerWords;
 use regex::{Regex, RegexBuilder};
 
 use super::header_text::to_text;
-use crate::dead_letter::broker_rules::record_key;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::origin;
-use crate::dead_letter::rewrite::header::KEPT_FOR;
-use crate::dead_letter::secrets::mask_secrets;
-use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
-
-use crate::message::body::text::{readings, unescape_json};
-use crate::message::body::{self, BodyError, BodyFormat, Compression};
-use crate::message::{HeaderValue, Message, truncate};
-use crate::payload::Payload;
-use crate::words::BrokerWords;
 
 const MAX_SEARCH_CHARACTERS: usize = 200;
 /// The characters of an excerpt on each side of the match.

@@ -12,12 +12,12 @@ mod records;
 mod tests;
 
 use jiff::Timestamp;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use serde::Serialize;
 
-pub use self::copy::{CopyHistory, CopyPlace, MessageCopy};
+pub use self::copy::{CopyPlace, CopyTrail, MessageCopy};
 pub use self::evidence::{MAX_MATCHES, StoryEvidence};
 pub use self::records::RecordedMove;
-use crate::message::fingerprint::Fingerprint;
 
 /// Its strings are unescaped text from messages and users.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -1,11 +1,3 @@
-//! Kafka's records, and the settings with which a topic loses them.
+//! The settings with which a topic of Kafka loses records.
 
-pub mod delayed_retries;
-pub(crate) mod names;
-pub mod outgoing;
-pub mod partitioning;
-pub mod record;
 pub mod topic;
-pub(crate) mod words;
-
-pub use self::names::is_same_group;

@@ -3,12 +3,13 @@
 //! A writer that drops the headers of a failed record names the offset of the replayed copy as its origin. That copy is
 //! still in the work topic, with the earlier position in its headers.
 
-use super::history::KeyHistory;
-use super::letter::{FailedAttempt, KeyId};
-use super::state::KeyState;
-use crate::kafka::record::{Record, RecordPosition, ReplayedCopy};
+use redrive_dead_letter::kafka::record::{Record, RecordPosition, ReplayedCopy};
 
-impl KeyHistory {
+use super::letter::{FailedAttempt, KeyId};
+use super::records::KeyRecords;
+use super::state::KeyState;
+
+impl KeyRecords {
     /// Gives the dead letters that name a copy their first positions. Returns whether any position has changed. The work
     /// topics must then be opened and read again.
     pub fn trace_copies(&mut self) -> bool {

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use super::history::KeyHistory;
+use redrive_dead_letter::kafka::record::{RecordPosition, original_key};
+use redrive_dead_letter::message::{Message, truncate};
+
 use super::letter::KeyId;
+use super::records::KeyRecords;
 use super::state::{KeyState, NewerRecord, UnknownReason};
-use crate::kafka::record::{RecordPosition, original_key};
-use crate::message::{Message, truncate};
 
 const MAX_EXAMPLES: usize = 3;
 /// In characters.
@@ -55,11 +56,11 @@ fn describe_key(key: &[u8]) -> String {
 
 impl KeyCounts {
     /// `target` is the topic to which the record moves. The records of a key must come in their order.
-    pub(crate) fn add(&mut self, message: &Message, history: &KeyHistory, target: Option<&str>) {
+    pub(crate) fn add(&mut self, message: &Message, key_records: &KeyRecords, target: Option<&str>) {
         let Some(record) = message.origin.kafka() else { return };
-        let place = history.place(message);
+        let place = key_records.place(message);
         // Recovery's selection also matches the records that are not due.
-        if !place.is_taken && history.find(record.position).is_some() {
+        if !place.is_taken && key_records.find(record.position).is_some() {
             return;
         }
         self.selected += 1;
@@ -67,13 +68,13 @@ impl KeyCounts {
         self.overtaking +=
             u64::from(place.overtakes || KeyId::of(message).is_some_and(|key| self.staying.contains(&key)));
         self.copies += u64::from(place.is_copy);
-        let letter = history.find(record.position).map(|index| &history.letters.letters[index]);
+        let letter = key_records.find(record.position).map(|index| &key_records.letters.letters[index]);
         self.traced += u64::from(letter.is_some_and(|letter| letter.is_traced));
         let is_redirected =
-            history.work_topic(record.position).zip(target).map(|(topic, target)| topic != target);
+            key_records.work_topic(record.position).zip(target).map(|(topic, target)| topic != target);
         self.redirected += u64::from(is_redirected == Some(true));
         self.unchecked_in_target += u64::from(is_redirected != Some(false));
-        match history.selected_state(message) {
+        match key_records.selected_state(message) {
             KeyState::Current => {}
             KeyState::Unknown(why) => *self.unknown.entry(why).or_default() += 1,
             KeyState::Outdated(newer) => {

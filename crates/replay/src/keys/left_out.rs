@@ -53,8 +53,9 @@ impl LeftOutRecords {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::kafka::record::RecordPosition;
+
     use super::*;
-    use crate::kafka::record::RecordPosition;
     use crate::keys::state::NewerRecord;
 
     #[test]

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
-use crate::kafka::names::is_same_group;
-use crate::kafka::record::{RecordPosition, original_key};
-use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
+use redrive_dead_letter::kafka::record::{RecordPosition, original_key};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::topic_names::is_same_group;
 
 /// The hash of a key. It has 128 bits, because a collision could have a dead letter discarded as outdated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::kafka::record::{RecordOrigin, RecordSource, TopicPosition, consumer_group};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::topic_names::is_retry_name;
+
 use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterRole, LogPlace, NameTable};
 use super::sample::KeySample;
-use crate::framework::FrameworkTable;
-use crate::kafka::names::is_retry_name;
-use crate::kafka::record::{RecordOrigin, RecordSource, TopicPosition, consumer_group};
-use crate::message::Message;
 
 /// Takes the dead letters of one read.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! The keys of dead letters in a topic: in which order their records must move, and which records are outdated.
 //!
-//! A dead letter is *outdated* if its key has a later record that has not failed. A [`KeyHistory`] finds that out in three
+//! A dead letter is *outdated* if its key has a later record that has not failed. A [`KeyRecords`] finds that out in three
 //! steps, whose reads its caller makes:
 //!
 //! 1. It takes the dead letters, and sorts those of each key by their first position ([`letters`]).
@@ -15,12 +15,12 @@ mod copies;
 mod copy_origins;
 mod counts;
 mod coverage;
-mod history;
 mod left_out;
 mod letter;
 mod letters;
 mod order;
 mod passes;
+mod records;
 mod sample;
 mod state;
 #[cfg(test)]
@@ -29,10 +29,10 @@ mod tests;
 pub use self::counts::KeyCounts;
 pub(crate) use self::counts::OutdatedExample;
 pub use self::coverage::{LogCoverage, LogRange};
-pub use self::history::{KeyHistory, SharedHistory};
 pub(crate) use self::left_out::{LeftOutRecords, describe_reasons};
 pub use self::letter::{KeyId, LetterRole};
 pub use self::letters::KeyedLetters;
 pub use self::order::KeySequence;
 pub use self::passes::PassOrder;
+pub use self::records::{KeyRecords, SharedKeyRecords};
 pub use self::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};

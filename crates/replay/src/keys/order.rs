@@ -2,14 +2,15 @@
 
 use std::collections::HashMap;
 
-use super::history::KeyHistory;
+use redrive_dead_letter::kafka::record::RecordPosition;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::topic_names::leads_to;
+
 use super::letter::{KeyId, KeyedLetter, LetterPlace, LetterRole};
 use super::passes::PassOrder;
+use super::records::KeyRecords;
 use super::state::KeyState;
-use crate::kafka::names::leads_to;
-use crate::kafka::record::RecordPosition;
-use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
 
 /// The selected records of one key, in the order in which they must move.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +26,7 @@ fn is_in_topic_order(letters: &[&KeyedLetter]) -> bool {
     letters.is_sorted_by(|earlier, later| earlier.id.partition == later.id.partition && earlier.id < later.id)
 }
 
-impl KeyHistory {
+impl KeyRecords {
     /// Must follow the last record of the first read.
     pub fn end_read(&mut self) {
         let mut places = Vec::with_capacity(self.letters.letters.len());

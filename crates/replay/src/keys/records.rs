@@ -5,13 +5,14 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
+use redrive_dead_letter::kafka::record::{Record, RecordOrigin, RecordPosition, ReplayedCopy};
+use redrive_dead_letter::message::Message;
+
 use super::copy_origins::CopyOrigins;
 use super::coverage::LogCoverage;
 use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace};
 use super::letters::KeyedLetters;
 use super::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};
-use crate::kafka::record::{Record, RecordOrigin, RecordPosition, ReplayedCopy};
-use crate::message::Message;
 
 /// A selected or delayed dead letter with a first position.
 #[derive(Debug)]
@@ -42,7 +43,7 @@ enum OwnRecord {
 }
 
 #[derive(Debug)]
-pub struct KeyHistory {
+pub struct KeyRecords {
     pub(super) letters: KeyedLetters,
     /// The indexes of the letters, by their ids.
     by_id: Vec<u32>,
@@ -67,9 +68,9 @@ pub struct KeyHistory {
     pub selector: OutdatedSelector,
 }
 
-impl KeyHistory {
+impl KeyRecords {
     pub fn new(letters: KeyedLetters, selector: OutdatedSelector) -> Self {
-        let mut history = Self {
+        let mut key_records = Self {
             letters,
             by_id: Vec::new(),
             places: Vec::new(),
@@ -84,8 +85,8 @@ impl KeyHistory {
             dead_letters: LogCoverage::default(),
             selector,
         };
-        history.restart();
-        history
+        key_records.restart();
+        key_records
     }
 
     /// Orders the letters, and forgets the records of the work topics.
@@ -368,23 +369,23 @@ impl KeyHistory {
 
 /// The history of one plan or run. A run adds the records that arrive while it moves.
 #[derive(Clone)]
-pub struct SharedHistory(Arc<RwLock<KeyHistory>>);
+pub struct SharedKeyRecords(Arc<RwLock<KeyRecords>>);
 
-impl SharedHistory {
-    pub fn new(history: KeyHistory) -> Self {
-        Self(Arc::new(RwLock::new(history)))
+impl SharedKeyRecords {
+    pub fn new(key_records: KeyRecords) -> Self {
+        Self(Arc::new(RwLock::new(key_records)))
     }
 
-    pub fn read(&self) -> RwLockReadGuard<'_, KeyHistory> {
+    pub fn read(&self) -> RwLockReadGuard<'_, KeyRecords> {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn write(&self) -> RwLockWriteGuard<'_, KeyHistory> {
+    pub fn write(&self) -> RwLockWriteGuard<'_, KeyRecords> {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl fmt::Debug for SharedHistory {
+impl fmt::Debug for SharedKeyRecords {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_struct("SharedHistory").finish_non_exhaustive()
     }

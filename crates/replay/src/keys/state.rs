@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::kafka::record::RecordPosition;
+use redrive_dead_letter::kafka::record::RecordPosition;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyState {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
+use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable};
+use redrive_dead_letter::kafka::record::{Record, RecordHeader, RecordOrigin, RecordPosition};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use rstest::rstest;
 
 use super::*;
-use crate::framework::{FrameworkColumn, FrameworkTable};
-use crate::kafka::record::{Record, RecordHeader, RecordOrigin, RecordPosition};
-use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
 
 const TOPIC: &str = "orders";
 
@@ -80,44 +80,44 @@ impl Topics {
     }
 
     /// Also returns how many records it has read.
-    fn read(&self) -> (KeyHistory, usize) {
+    fn read(&self) -> (KeyRecords, usize) {
         let mut letters = KeyedLetters::new(FrameworkTable::default(), TOPIC);
         letters.sample.max_letters = self.max_letters.unwrap_or(usize::MAX);
         self.add_letters(&mut letters);
         if letters.needs_second_read() {
             self.add_letters(&mut letters);
         }
-        let mut history = KeyHistory::new(letters, self.selector);
+        let mut key_records = KeyRecords::new(letters, self.selector);
         let mut ranges = BTreeMap::new();
         for record in &self.work {
             ranges.entry(record.partition).or_insert(record.offset..0).end = record.offset + 1;
         }
-        history.open_work_topic(TOPIC, &ranges);
-        self.settled.iter().for_each(|one| history.add_failure(one, false));
-        history.end_failures(self.failure_gap);
+        key_records.open_work_topic(TOPIC, &ranges);
+        self.settled.iter().for_each(|one| key_records.add_failure(one, false));
+        key_records.end_failures(self.failure_gap);
         let mut read = 0;
         for _ in 0..self.limit.unwrap_or(100) {
-            for range in history.coverage.older_ranges() {
+            for range in key_records.coverage.older_ranges() {
                 let chunk = self
                     .work
                     .iter()
                     .filter(|one| one.partition == range.partition && range.offsets.contains(&one.offset));
-                chunk.clone().for_each(|one| history.add_record(TOPIC, one));
+                chunk.clone().for_each(|one| key_records.add_record(TOPIC, one));
                 read += chunk.clone().count();
-                history.coverage.on_read(&range, chunk.map(|one| one.timestamp).max());
+                key_records.coverage.on_read(&range, chunk.map(|one| one.timestamp).max());
             }
-            if history.coverage.older_ranges().is_empty() && history.trace_copies() {
-                history.open_work_topic(TOPIC, &ranges);
-                history.end_failures(None);
+            if key_records.coverage.older_ranges().is_empty() && key_records.trace_copies() {
+                key_records.open_work_topic(TOPIC, &ranges);
+                key_records.end_failures(None);
             }
         }
-        history.end_read();
-        (history, read)
+        key_records.end_read();
+        (key_records, read)
     }
 
     fn states(&self) -> Vec<KeyState> {
-        let (history, _) = self.read();
-        self.selected.iter().map(|one| history.state(one).unwrap()).collect()
+        let (key_records, _) = self.read();
+        self.selected.iter().map(|one| key_records.state(one).unwrap()).collect()
     }
 
     /// The offset of each selected record's successor.
@@ -131,9 +131,9 @@ impl Topics {
     }
 
     fn counts(&self) -> KeyCounts {
-        let (history, _) = self.read();
+        let (key_records, _) = self.read();
         let mut counts = KeyCounts::default();
-        self.selected.iter().for_each(|one| counts.add(one, &history, Some(TOPIC)));
+        self.selected.iter().for_each(|one| counts.add(one, &key_records, Some(TOPIC)));
         counts
     }
 }
@@ -407,7 +407,8 @@ fn first_position_is_read_from_each_writer(#[case] headers: [(&str, &[u8]); 3]) 
 fn record_that_its_application_has_repeated_keeps_the_position_of_its_first_failure() {
     let first = failed(&record("a", 3), 0);
     let headers =
-        crate::kafka::record::NewRecord::from_parts(first.origin, first.properties, first.body).headers;
+        redrive_dead_letter::kafka::record::NewRecord::from_parts(first.origin, first.properties, first.body)
+            .headers;
     let again = failed(&Record { headers, ..record("a", 9) }, 1);
 
     let RecordOrigin { first, last, .. } = RecordOrigin::of(&again, FrameworkTable::BUILT_IN);

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::nats::format::{ConsumerInfo, ConsumerName, NatsTime, StreamInfo};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
-
-use super::format::{ConsumerInfo, ConsumerName, NatsTime, StreamInfo};
 
 /// How long a message can take to reach the stream of recent messages.
 pub const MAX_REPUBLISH_LAG: Duration = Duration::from_secs(5);

@@ -7,13 +7,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use redrive_dead_letter::message::origin::{AdvisoryKind, NatsTime};
+use redrive_dead_letter::nats::format::{Advisory, ConsumerInfo, StreamInfo};
 use serde::{Deserialize, Serialize};
 
-use super::advisory::Advisory;
 use super::rewinds::SourceRewinds;
-use super::settings::{ConsumerInfo, StreamInfo};
 use crate::count::Count;
-use crate::message::origin::{AdvisoryKind, NatsTime};
 
 const MAX_LISTED_UNCOPYABLE: usize = 10;
 /// As long as the alert `RedriveMessagesNotCollected` fires.
@@ -256,8 +255,9 @@ impl HandledFailures {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::nats::format::StreamRetention;
+
     use super::*;
-    use crate::nats::format::StreamRetention;
 
     fn advisory_at(time: u64) -> Advisory {
         Advisory {

@@ -1,13 +1,12 @@
 //! What an application's stream and consumer can lose before the collector has copied it.
 
-use redrive_topology::finding::{Finding, Severity};
-use redrive_topology::finding_code::FindingCode;
-
-use crate::nats::format::desired::{republished_subject, republishes_to_redrive};
-use crate::nats::format::{
+use redrive_dead_letter::nats::format::desired::{republished_subject, republishes_to_redrive};
+use redrive_dead_letter::nats::format::{
     ConsumerAckPolicy, ConsumerConfig, ConsumerName, NatsVersion, StreamConfig, StreamDiscard,
     StreamRetention, StreamStorage,
 };
+use redrive_topology::finding::{Finding, Severity};
+use redrive_topology::finding_code::FindingCode;
 
 /// The server's default, in nanoseconds.
 const DEFAULT_ACK_WAIT: i64 = 30_000_000_000;

@@ -1,10 +1,7 @@
-//! The messages of NATS JetStream, and the settings with which a stream loses them.
+//! The settings with which a stream of NATS JetStream loses messages, and the collector's ledger.
 
 pub mod backlog;
-pub mod format;
-pub(crate) mod history;
+pub mod ledger;
 pub mod losses;
-pub mod origin;
-pub mod outgoing;
+pub mod rewinds;
 pub mod target;
-pub(crate) mod words;

@@ -5,10 +5,9 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::message::origin::NatsTime;
+use redrive_dead_letter::nats::format::StreamInfo;
 use serde::{Deserialize, Serialize};
-
-use super::settings::StreamInfo;
-use crate::message::origin::NatsTime;
 
 /// A stream is assumed to take no messages for this time while it is restored or recovered.
 const MIN_DOWNTIME: Duration = Duration::from_secs(1);

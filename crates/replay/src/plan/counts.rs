@@ -2,6 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use redrive_dead_letter::broker_rules::dead_lettering_queues;
+use redrive_dead_letter::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
+use redrive_dead_letter::cause::{CauseValues, VariantSummary};
+use redrive_dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
+use redrive_dead_letter::edit::MessageEdit;
+use redrive_dead_letter::framework;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{Message, size};
+use redrive_dead_letter::rewriting::Rewriting;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
@@ -9,23 +19,14 @@ use super::discarded_groups::DiscardedGroups;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use super::remarks::{self, RemarkCounts};
-use crate::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
-use crate::cause::{CauseValues, VariantSummary};
-use crate::dead_letter::broker_rules::dead_lettering_queues;
-use crate::dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
-use crate::edit::MessageEdit;
 use crate::exits::OutgoingMessages;
-use crate::framework;
 use crate::keys::{KeyCounts, KeyId, OutdatedSelector};
-use crate::message::broker::BrokerKind;
-use crate::message::fingerprint::Fingerprint;
-use crate::message::{Message, size};
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::selection::message_groups::ordered_group;
 use crate::selection::parsed::{ParsedMessage, ParsedValues};
 use crate::settings::setting_names::SettingNames;
-use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget, RunFence};
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
 const MAX_IDS: usize = 1_000_000;
@@ -244,14 +245,14 @@ impl SelectionCounter {
     }
 
     fn count_key(&mut self, message: &Message) -> Option<KeyId> {
-        let history = self.classifier.selection().history()?;
-        self.keys.add(message, &history.read(), self.classifier.target_queue());
+        let key_records = self.classifier.selection().key_records()?;
+        self.keys.add(message, &key_records.read(), self.classifier.target_queue());
         KeyId::of(message)
     }
 
     /// `None` if the plan has not read the history of the keys.
     pub fn key_counts(&self) -> Option<(&KeyCounts, OutdatedSelector)> {
-        Some((&self.keys, self.classifier.selection().history()?.read().selector))
+        Some((&self.keys, self.classifier.selection().key_records()?.read().selector))
     }
 
     /// The settings that the broker of the counted messages can't apply.

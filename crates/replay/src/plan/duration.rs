@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::message::broker::BrokerKind;
+use redrive_dead_letter::message::broker::BrokerKind;
+
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::settings::thresholds::STATISTICS_INTERVAL;
 use crate::settings::{RunGuard, RunPace};

@@ -5,12 +5,12 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use redrive_dead_letter::message::Message;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::messages::PlannedMessages;
-use crate::message::Message;
 use crate::selection::CompiledSelection;
 use crate::selection::message_groups::{GroupKey, has_arrived_by, ordered_group};
 use crate::settings::setting_names::{NamedSetting, SettingNames};

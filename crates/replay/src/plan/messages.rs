@@ -8,9 +8,9 @@ use std::sync::Arc;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use sha2::{Digest, Sha256};
 
-use crate::message::fingerprint::Fingerprint;
 use crate::selection::message_groups::GroupKey;
 
 /// The largest exact plan. Its 800,000 bytes fit into one Kubernetes object.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use redrive_dead_letter::edit::MessageEdit;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::rewriting::Rewriting;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use crate::edit::MessageEdit;
-use crate::message::broker::BrokerKind;
-use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting};
-use crate::words::BrokerWords;
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget};
 
 /// The number of messages with each remark of the classifier.
 #[derive(Default)]

@@ -3,17 +3,18 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
+use redrive_dead_letter::compatibility::CompatibilityRules;
+use redrive_dead_letter::edit::MessageEdit;
+use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::rewriting::{IdempotencyHeader, Rewriting};
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
 
-use crate::dead_letter::compatibility::CompatibilityRules;
-use crate::edit::MessageEdit;
 use crate::exits::planned::PlannedRoutes;
 use crate::exits::{ExitKind, ExitQuery, TargetUse};
-use crate::framework::{FrameworkColumn, FrameworkTable};
 use crate::inspection::key::KeyLocation;
 use crate::keys::OutdatedSelector;
-use crate::message::fingerprint::Fingerprint;
 use crate::plan::messages::PlannedMessages;
 use crate::plan::preflight::RequestedRun;
 use crate::results::progress::FailureTime;
@@ -22,9 +23,7 @@ use crate::selection::end_offsets::EndOffsets;
 use crate::selection::log_scope::LogScope;
 use crate::selection::schedule::RecoveryContext;
 use crate::settings::setting_names::SettingNames;
-use crate::settings::{
-    IdempotencyHeader, Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace,
-};
+use crate::settings::{Limits, ReplayControls, ReplayTarget, RunGuard, RunPace};
 
 /// Plans, workers and brokers all take this type. `api` makes it from a spec, which flags and forms produce too.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,22 +1,22 @@
 //! Tests of which messages a plan names, and of what setting a message aside preserves.
 
 use jiff::Timestamp;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::compatibility::CompatibilityRules;
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::fingerprint::{FINGERPRINT_PATTERN, Fingerprint};
+use redrive_dead_letter::message::{HeaderValue, Message, Properties};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::{Wire, header, replays};
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
 use rstest::rstest;
 
 use super::counts::SelectionCounter;
 use super::messages::MAX_EXACT_PLAN;
-use crate::cause::Cause;
-use crate::dead_letter::compatibility::CompatibilityRules;
-use crate::dead_letter::failure::Failure;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::rewrite::{Wire, header, replays};
-use crate::framework::FrameworkTable;
-use crate::message::fingerprint::{FINGERPRINT_PATTERN, Fingerprint};
-use crate::message::{HeaderValue, Message, Properties};
 use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifier};
 use crate::selection::{CompiledSelection, Criteria};
-use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::settings::{MessageDecision, ReplayTarget, RunFence};
 
 const FENCE: RunFence = RunFence { count: 0, time: Timestamp::constant(9_000, 0) };
 

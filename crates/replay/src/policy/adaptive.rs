@@ -4,6 +4,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::room::MAX_HOLD;
 use super::{
@@ -12,12 +14,10 @@ use super::{
 };
 use crate::engine::outcome::ReplayOutcome;
 use crate::engine::{DeliveredMessage, PassEnd};
-use crate::message::fingerprint::Fingerprint;
 use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, ReplayRound, TargetSample};
 use crate::results::progress::FinishedMessages;
 use crate::settings::RunPace;
 use crate::settings::thresholds::{MAX_FAILED_TESTS, MAX_WAIT, STATISTICS_DELAY, TEST_MESSAGES};
-use crate::time::TimestampExt;
 
 /// Another client can hold messages for a moment. After this many consecutive incomplete reads, the replay stops.
 const MAX_INCOMPLETE_READS: u32 = 5;

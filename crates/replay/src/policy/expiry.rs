@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::time::TimestampExt;
+
 use super::{Allowance, Notice, Permit, Policy, Situation};
 use crate::engine::outcome::ReplayOutcome;
-use crate::time::TimestampExt;
 
 /// Counts don't show which of several copies a consumer still holds. After this time the run therefore lets consumers
 /// finish all of them, which bounds the originals that can stay although their copies were handled.

@@ -7,10 +7,11 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+
 use super::{HeldBackRecords, Notice, Permit, Policy, Situation, SurveyItem};
 use crate::engine::{DeliveredMessage, PassEnd};
 use crate::keys::{KeyId, KeySequence, PassOrder};
-use crate::message::fingerprint::Fingerprint;
 use crate::recovery::adaptive::PacedMessage;
 
 /// For a run in which a user has chosen the records.

@@ -17,6 +17,8 @@ mod suspension;
 
 use std::fmt::Debug;
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+
 pub(crate) use self::guard::MAX_SILENT_WAIT;
 pub(crate) use self::notice::Notice;
 pub use self::notice::TargetReport;
@@ -27,7 +29,6 @@ pub use self::situation::{AdaptiveMode, LeasedRun, PartFacts, PolicyFindings};
 pub(crate) use self::survey::HeldBackRecords;
 pub use self::survey::{SurveyItem, SurveyResult};
 use crate::engine::DeliveredMessage;
-use crate::message::fingerprint::Fingerprint;
 use crate::recovery::adaptive::PacedMessage;
 use crate::selection::message_groups::GroupKey;
 

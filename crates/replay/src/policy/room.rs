@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 use redrive_topology::statistics::MAX_STATISTICS_DELAY;
 
 use super::{Allowance, Notice, PartFacts, Permit, Policy, Situation, TargetReport, Wait};
@@ -10,7 +11,6 @@ use crate::engine::outcome::ReplayOutcome;
 use crate::engine::{MIN_CHECK_INTERVAL, TargetQueueState};
 use crate::exits::TargetPermit;
 use crate::settings::RunGuard;
-use crate::time::TimestampExt;
 
 /// How long the run waits for consumers to make room before it reports that, and checks less often.
 const SHORT_WAIT: Duration = Duration::from_secs(2);

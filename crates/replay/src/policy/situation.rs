@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::BrokerWords;
 
 use crate::engine::PassState;
 use crate::evidence::Evidence;
 use crate::keys::KeySequence;
-use crate::message::broker::BrokerKind;
 use crate::recovery::adaptive::AdaptiveSettings;
 use crate::results::progress::FailureTime;
 use crate::settings::setting_names::SettingNames;
 use crate::settings::{ReplayControls, RunFence};
-use crate::words::BrokerWords;
 
 /// What the plan and the broker's checks have found out about a part. None of it changes during a run.
 #[derive(Clone, Debug, Default)]

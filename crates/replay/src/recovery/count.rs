@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 
-use crate::cause::Cause;
-use crate::keys::{KeyHistory, KeyState};
-use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
+use crate::keys::{KeyRecords, KeyState};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
 use crate::selection::schedule::{GiveUpReason, MessageSchedule, is_undated};
 use crate::settings::{KeptReason, MessageDecision, RunFence};
@@ -44,7 +44,7 @@ impl DeadLetterCensus {
         &mut self,
         mut message: Message,
         is_withheld: bool,
-        history: Option<&KeyHistory>,
+        traffic: Option<&KeyRecords>,
         classifier: &mut ReplayClassifier,
         now: Timestamp,
     ) {
@@ -59,7 +59,7 @@ impl DeadLetterCensus {
             _ => self.copies += 1,
         }
         let schedule = classifier.schedule(&message, now);
-        match schedule.and_then(|schedule| apply_history(schedule, &message, history)) {
+        match schedule.and_then(|schedule| apply_history(schedule, &message, traffic)) {
             Ok(MessageSchedule::Due | MessageSchedule::Quarantine) => {
                 match classifier.classify(message, RunFence::at(0, now)) {
                     MessageDecision::Leave(KeptReason::Unmovable) => self.give_up(GiveUpReason::Unmovable),
@@ -88,16 +88,16 @@ impl DeadLetterCensus {
 fn apply_history(
     schedule: MessageSchedule,
     message: &Message,
-    history: Option<&KeyHistory>,
+    traffic: Option<&KeyRecords>,
 ) -> Result<MessageSchedule, GiveUpReason> {
-    let Some(history) = history.filter(|_| schedule != MessageSchedule::Excluded) else {
+    let Some(traffic) = traffic.filter(|_| schedule != MessageSchedule::Excluded) else {
         return Ok(schedule);
     };
-    match history.state(message).filter(|state| !history.selector.takes(*state)) {
+    match traffic.state(message).filter(|state| !traffic.selector.takes(*state)) {
         Some(KeyState::Outdated(_)) => Err(GiveUpReason::Outdated),
         Some(KeyState::Unknown(_)) => Err(GiveUpReason::PossiblyOutdated),
         Some(KeyState::Current) => Ok(MessageSchedule::Excluded),
-        None if schedule == MessageSchedule::Due && history.is_behind_delayed(message) => {
+        None if schedule == MessageSchedule::Due && traffic.is_behind_delayed(message) => {
             Ok(MessageSchedule::Excluded)
         }
         None => Ok(schedule),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::traffic::TrafficHistory;
+use super::traffic::TrafficSamples;
 use crate::settings::thresholds::{STATISTICS_INTERVAL, TEST_MESSAGES, TOLERANCE, WINDOW};
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,7 +35,7 @@ pub(super) enum HealthEvent {
 impl ConsumerHealth {
     pub(super) fn observe(
         &mut self,
-        traffic: &TrafficHistory,
+        traffic: &TrafficSamples,
         discount: FalseAcknowledgements,
     ) -> Option<HealthEvent> {
         let successes = match discount.are_offsets {
@@ -66,7 +66,7 @@ impl ConsumerHealth {
     }
 }
 
-fn proven_successes(traffic: &TrafficHistory, discount: FalseAcknowledgements) -> Option<u64> {
+fn proven_successes(traffic: &TrafficSamples, discount: FalseAcknowledgements) -> Option<u64> {
     // A copy can appear in the depth one update before or after its acknowledgement.
     let margin = if discount.per_dead_letter > 0 { STATISTICS_INTERVAL } else { Duration::ZERO };
     let end = traffic.before(margin)?;
@@ -81,7 +81,7 @@ fn proven_successes(traffic: &TrafficHistory, discount: FalseAcknowledgements) -
 
 /// A commit passes every record since the commit before it, which can be long ago. It proves successes only if few of
 /// its offsets have become dead letters.
-fn committed_successes(traffic: &TrafficHistory, returns: u64) -> Option<u64> {
+fn committed_successes(traffic: &TrafficSamples, returns: u64) -> Option<u64> {
     let last = traffic.last()?;
     let start = traffic.before(WINDOW)?;
     let committed = traffic.before(STATISTICS_INTERVAL)?.acknowledged - start.acknowledged;

@@ -7,10 +7,10 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
-use super::traffic::{FailurePattern, TrafficHistory, TrafficWindow};
+use super::traffic::{FailurePattern, TrafficSamples, TrafficWindow};
 use crate::settings::thresholds::{HOLD_TIME, WINDOW};
-use crate::time::TimestampExt;
 
 /// The thresholds of a circuit breaker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ impl BreakerThresholds {
 
     /// Whether an outage has begun again. That takes as many deliveries as opening the breaker, because a few can all
     /// fail by chance.
-    fn is_relapse(&self, traffic: &TrafficHistory) -> bool {
+    fn is_relapse(&self, traffic: &TrafficSamples) -> bool {
         let mut windows = traffic.observed(Timestamp::MIN, self.pattern(0)).filter(|window| window.is_long);
         windows
             .find(|window| window.counts.failures + window.counts.successes >= self.min_deliveries)
@@ -77,7 +77,7 @@ impl RetryBreaker {
     /// For a closed breaker: the window of deliveries that opens it, if there is one.
     pub fn opens(
         &mut self,
-        traffic: &TrafficHistory,
+        traffic: &TrafficSamples,
         thresholds: &BreakerThresholds,
     ) -> Option<TrafficWindow> {
         self.record_unhealthy(traffic.last()?.time);
@@ -106,12 +106,12 @@ impl RetryBreaker {
     }
 
     /// For an open breaker: whether deliveries succeed again, or none has failed for five minutes.
-    pub fn closes(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
+    pub fn closes(&mut self, traffic: &TrafficSamples, thresholds: &BreakerThresholds) -> bool {
         self.would_close(traffic, &BreakerThresholds { attempts: 1, ..*thresholds })
     }
 
     /// As [`Self::closes`], while messages are still retried.
-    pub fn would_close(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
+    pub fn would_close(&mut self, traffic: &TrafficSamples, thresholds: &BreakerThresholds) -> bool {
         let recent = traffic
             .observed(Timestamp::MIN, thresholds.pattern(self.failed_tests))
             .find(|window| window.is_long);

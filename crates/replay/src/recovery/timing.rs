@@ -9,14 +9,14 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::count::{DeadLetterCensus, RecoveryCount};
 use super::health::{ConsumerHealth, FalseAcknowledgements, HealthEvent};
-use super::traffic::TrafficHistory;
+use super::traffic::TrafficSamples;
 use crate::settings::thresholds::{
     HOLD_TIME, MAX_TESTS, MAX_WAIT, PAUSE_PER_READ, TEST_INTERVAL, TEST_MESSAGES, WINDOW,
 };
-use crate::time::TimestampExt;
 
 /// What recovery does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +100,7 @@ impl RecoveryTiming {
     }
 
     /// Updates the state with the latest sample.
-    pub fn observe(&mut self, traffic: &TrafficHistory) {
+    pub fn observe(&mut self, traffic: &TrafficSamples) {
         self.has_samples = traffic.before(WINDOW).is_some();
         let Some(sample) = traffic.last() else { return };
         let discount = FalseAcknowledgements {
@@ -302,11 +302,11 @@ impl RecoveryTiming {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::time::from_epoch_seconds;
     use rstest::rstest;
 
     use super::super::traffic::TrafficSample;
     use super::*;
-    use crate::time::from_epoch_seconds;
 
     #[rstest]
     #[case::all_fail(10, 10, false)]
@@ -320,7 +320,7 @@ mod tests {
     ) {
         let mut timing = RecoveryTiming::for_offsets();
         timing.learn_acknowledgements(&DeadLetterCensus::default(), 0);
-        let mut traffic = TrafficHistory::default();
+        let mut traffic = TrafficSamples::default();
         for second in 0..=60 {
             let committed = second * offsets_per_second;
             traffic.add(TrafficSample {

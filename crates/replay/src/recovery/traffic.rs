@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use crate::settings::thresholds::{HOLD_TIME, WINDOW};
-use crate::time::TimestampExt;
 
 /// One read of the counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -115,9 +115,9 @@ impl ObservedWindow {
 
 /// The samples of the last five minutes.
 #[derive(Clone, Debug, Default)]
-pub struct TrafficHistory(VecDeque<StoredSample>);
+pub struct TrafficSamples(VecDeque<StoredSample>);
 
-impl TrafficHistory {
+impl TrafficSamples {
     /// Adds a sample. A broker restart resets the counters, and then clears the history.
     pub fn add(&mut self, sample: TrafficSample) {
         self.add_with_retries(sample, None);

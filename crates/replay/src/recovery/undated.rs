@@ -5,9 +5,8 @@
 
 use std::collections::HashSet;
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use sha2::{Digest, Sha256};
-
-use crate::message::fingerprint::Fingerprint;
 
 /// Identifies a set of messages in a queue, in any order.
 pub fn digest(queue: &str, messages: &HashSet<Fingerprint>) -> String {

@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::{TimestampExt, millis};
 
-use super::traffic::{TrafficHistory, TrafficSample, TrafficWindow};
+use super::traffic::{TrafficSample, TrafficSamples, TrafficWindow};
 use crate::settings::thresholds::{
     MAX_TESTS, QUIET_RATE_LIMIT, RATE_FACTOR, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TOLERANCE,
     TRAFFIC_MEMORY, WINDOW,
 };
-use crate::time::{TimestampExt, millis};
 
 /// The rate at which producers usually publish to the work queue.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +36,7 @@ impl UsualTraffic {
 
     /// As [`Self::add`], but after the first minute it skips the figures of an outage. Consumers that publish their own
     /// retries multiply the rate then.
-    pub fn add_unless_failing(&mut self, per_second: f64, traffic: &TrafficHistory, now: Timestamp) {
+    pub fn add_unless_failing(&mut self, per_second: f64, traffic: &TrafficSamples, now: Timestamp) {
         let window = traffic
             .before(WINDOW)
             .zip(traffic.last())
@@ -99,8 +99,9 @@ impl UsualTraffic {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::time::from_epoch_seconds;
+
     use super::*;
-    use crate::time::from_epoch_seconds;
 
     #[test]
     fn limit_never_falls_below_a_quarter_of_the_traffic() {
@@ -112,7 +113,7 @@ mod tests {
     #[test]
     fn retries_that_consumers_publish_in_an_outage_do_not_raise_the_limit() {
         let mut usual = UsualTraffic::default();
-        let mut traffic = TrafficHistory::default();
+        let mut traffic = TrafficSamples::default();
         for second in (0..600_u64).step_by(5) {
             let time = from_epoch_seconds(second);
             let dead_letters = 2 * second.saturating_sub(60);

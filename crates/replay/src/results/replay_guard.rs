@@ -11,9 +11,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use crate::settings::RunGuard;
-use crate::time::TimestampExt;
 
 /// How long a successful sample lets the run get ahead. One outstanding sample keeps a slower consumer busy.
 const TRUST_TIME: Duration = Duration::from_secs(120);

@@ -8,26 +8,26 @@ use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
+use jiff::Timestamp;
+use redrive_dead_letter::broker_rules::{is_faithful_copy, record_key};
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::{FrameworkTable, php};
+use redrive_dead_letter::message::header_types::read_integer;
+use redrive_dead_letter::message::{HeaderValue, Message, death};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::header;
+use redrive_dead_letter::time::{to_epoch_millis, to_epoch_seconds};
+use redrive_dead_letter::{envelope, framework};
+
 pub use self::causes::ReturnCauses;
 pub use self::released_queue::ReleasedQueue;
 pub use self::sqs::SentMessage;
-use jiff::Timestamp;
-
 use self::sqs::SentMessages;
-use crate::cause::Cause;
 use crate::count::Count;
-use crate::dead_letter::broker_rules::{is_faithful_copy, record_key};
-use crate::dead_letter::envelope;
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::rewrite::header;
-use crate::framework::{self, FrameworkTable, php};
-use crate::message::header_types::read_integer;
-use crate::message::{HeaderValue, Message, death};
 use crate::selection::classifier::was_moved_by;
 use crate::selection::end_offsets::EndOffsets;
 use crate::settings::RunFence;
-use crate::time::{to_epoch_millis, to_epoch_seconds};
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
 const MAX_REMEMBERED: usize = 250_000;
@@ -441,8 +441,9 @@ fn was_replayed_since(message: &Message, fence: RunFence) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::time::from_epoch_millis;
+
     use super::*;
-    use crate::time::from_epoch_millis;
 
     fn message(body: &str) -> Message {
         Message { body: body.into(), redelivered: true, ..Message::default() }

@@ -1,6 +1,7 @@
 //! The observations while messages move: checks of the queues, and samples of the consumers.
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::{CheckedTarget, RunObservation, TargetQuery};
 use super::stage::ReplayStage;
@@ -9,7 +10,6 @@ use crate::engine::CommandNumber;
 use crate::exits::RunDepth;
 use crate::policy::{MAX_SILENT_WAIT, Notice};
 use crate::results::replay_guard::DepthCheck;
-use crate::time::TimestampExt;
 
 #[derive(Debug)]
 pub(super) struct PendingCheck {

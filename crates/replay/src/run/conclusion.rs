@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::{
     CountUrgency, CountedReturns, RemainingMessages, ReturnQuery, RunCommand, RunObservation,
@@ -12,7 +13,6 @@ use super::stage::ReplayStage;
 use super::state::PartActivity;
 use super::{Run, RunPhase};
 use crate::engine::outcome::{ReplayOutcome, RunEnd};
-use crate::time::TimestampExt;
 
 /// The time between two attempts to count the returns.
 const RETRY_DELAY: Duration = Duration::from_secs(2);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::{CountedReturns, Output, RemainingMessages, RunObservation};
 use super::part::Part;
@@ -16,7 +17,6 @@ use crate::results::returns::ReleasedQueue;
 use crate::settings::ReplayControls;
 use crate::settings::setting_names::NamedSetting;
 use crate::settings::thresholds::STATISTICS_DELAY;
-use crate::time::TimestampExt;
 
 /// The interval between reads of the target's settings and of the replayed queue's depth.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3);

@@ -5,6 +5,7 @@
 //! in a run of its own afterwards.
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::Run;
 use super::stage::ReplayStage;
@@ -13,7 +14,6 @@ use crate::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use crate::engine::{MessageLabel, PassEnd};
 use crate::policy::{Allowance, MAX_SILENT_WAIT, Permit, TargetReport, Wait, takes_messages};
 use crate::settings::RunFence;
-use crate::time::TimestampExt;
 
 impl Run {
     /// Takes the permit of each part that is moving.

@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::ReturnQuery;
 use super::state::{FinalCheck, PartState};
 use crate::engine::outcome::{Checkpoint, Counts, RunEnd};
 use crate::engine::{DeliveredMessage, PassState};
 use crate::evidence::{ConsumerSample, Evidence};
-use crate::message::fingerprint::Fingerprint;
 use crate::policy::{
     self, HeldBackRecords, Notice, PartFacts, Permit, Policy, Situation, SurveyItem, SurveyResult,
 };
 use crate::recovery::adaptive::PacedMessage;
 use crate::selection::message_groups::GroupKey;
 use crate::settings::{ReplayControls, RunFence};
-use crate::time::TimestampExt;
 
 /// What is the same for all parts in one step.
 #[derive(Clone, Copy)]

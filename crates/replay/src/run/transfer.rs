@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::event::{CountedReturns, RunCommand, RunObservation};
 use super::stage::ReplayStage;
@@ -12,7 +13,6 @@ use crate::engine::outcome::{ReplayOutcome, RunEnd};
 use crate::engine::{Haste, PassPermit, PassScope, ReturnCount};
 use crate::policy::{Allowance, Notice, Permit, QueueRead, SurveyResult, Wait};
 use crate::settings::RunPace;
-use crate::time::TimestampExt;
 
 /// How long a copy that can expire may be unfinished before the run explains its wait.
 const MAX_SILENT_COPY: Duration = Duration::from_secs(10);

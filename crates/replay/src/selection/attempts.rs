@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use crate::settings::thresholds::EARLY_REPEATS;
 pub use crate::settings::thresholds::POISON_REPLAYS;
-use crate::time::TimestampExt;
 
 /// What recovery does with a message that its selection matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,25 +5,27 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::compatibility::{
+    CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10,
+};
+use redrive_dead_letter::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::header_types::{HeaderTypes, read_integer};
+use redrive_dead_letter::message::id::replay_id;
+use redrive_dead_letter::message::publishing::MoveRefusal;
+use redrive_dead_letter::message::{HeaderValue, Message, Outgoing, death};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::{
+    DeadLetterIdentity, PublishAddress, Purpose, Wire, header, replays, rewrite_edited, test_count,
+};
+use redrive_dead_letter::rewriting::Rewriting;
+use redrive_dead_letter::time::{TimestampExt, from_epoch_seconds, to_epoch_millis};
+use redrive_dead_letter::{broker_rules, envelope, failure, origin};
 use redrive_topology::names::MAX_NAME_BYTES;
 use redrive_topology::routes::unroutable::CurrentRoute;
 
-use crate::dead_letter::compatibility::{
-    CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10,
-};
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::rewrite::{
-    DeadLetterIdentity, PublishAddress, Purpose, Wire, header, replays, rewrite_edited, test_count,
-};
-use crate::dead_letter::{broker_rules, envelope, failure, origin};
-use crate::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
-use crate::keys::{LetterRole, SharedHistory};
-use crate::message::fingerprint::Fingerprint;
-use crate::message::header_types::{HeaderTypes, read_integer};
-use crate::message::id::replay_id;
-use crate::message::publishing::MoveRefusal;
-use crate::message::{HeaderValue, Message, Outgoing, death};
+use crate::keys::{LetterRole, SharedKeyRecords};
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::message_groups::{GroupKey, GroupScope, has_arrived_by};
 use crate::selection::parsed::ParsedMessage;
@@ -31,8 +33,7 @@ use crate::selection::schedule::{
     GiveUpReason, MessageSchedule, MessageScheduler, RecoveryContext, recoveries,
 };
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use crate::settings::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
-use crate::time::{TimestampExt, from_epoch_seconds, to_epoch_millis};
+use crate::settings::{KeptReason, MessageDecision, ReplayTarget, RunFence};
 
 const TAKEN_OVER: &str = "some dead letters have failed elsewhere, and go to this pipeline's consumers: to return them instead, name their origin in to.queue";
 
@@ -193,8 +194,8 @@ impl ReplayClassifier {
         Self { groups, ..self }
     }
 
-    pub fn with_history(self, history: Option<SharedHistory>) -> Self {
-        Self { selection: self.selection.with_history(history), ..self }
+    pub fn with_key_records(self, key_records: Option<SharedKeyRecords>) -> Self {
+        Self { selection: self.selection.with_key_records(key_records), ..self }
     }
 
     /// For the read of a [`crate::keys::KeyHistory`]. `withheld` are the messages of other replays.
@@ -629,14 +630,16 @@ impl MessageClassifier for ReplayClassifier {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
+    use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable};
+    use redrive_dead_letter::kept;
+    use redrive_dead_letter::kept::{KeptFor, KeptOperation};
+    use redrive_dead_letter::message::{HeaderTable, Outgoing, Properties};
+    use redrive_dead_letter::rewrite::as_test;
+    use redrive_dead_letter::rewriting::FailureHandling;
+
     use super::*;
-    use crate::dead_letter::kept::{self, KeptFor, KeptOperation};
-    use crate::dead_letter::rewrite::as_test;
-    use crate::framework::{FrameworkColumn, FrameworkTable};
-    use crate::message::{HeaderTable, Outgoing, Properties};
     use crate::selection::Criteria;
     use crate::selection::schedule::RecoverySchedule;
-    use crate::settings::FailureHandling;
 
     const FENCE: RunFence = RunFence { count: 5, time: Timestamp::constant(500, 500_000_000) };
     const FIRST: u64 = 1_800_000_000;

@@ -1,6 +1,6 @@
 //! The end marker of a topic. A timestamp can't serve as one, because each producer chooses its own.
 
-use crate::message::Message;
+use redrive_dead_letter::message::Message;
 
 /// Where the partitions of a topic ended at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,8 +27,9 @@ impl EndOffsets {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::kafka::record::Record;
+
     use super::*;
-    use crate::kafka::record::Record;
 
     #[rstest::rstest]
     #[case::last_record("id", 0, 4, Some(true))]

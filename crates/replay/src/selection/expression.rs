@@ -21,11 +21,10 @@ use std::sync::Arc;
 use cel::extractors::This;
 use cel::{Context, Env, ExecutionError, Program, Value as Cel};
 use check::{ExpressionPosition, ExpressionProblem};
-
-use crate::framework::FrameworkTable;
-use crate::message::Message;
-use crate::message::body_fields::{FieldType, pointer_names};
-use crate::payload::Payload;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::body_fields::{FieldType, pointer_names};
+use redrive_dead_letter::payload::Payload;
 
 /// The longest expression, in bytes.
 pub const MAX_BYTES: usize = 1_024;

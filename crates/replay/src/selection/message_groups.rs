@@ -4,10 +4,9 @@
 use std::collections::HashSet;
 
 use jiff::Timestamp;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use sha2::{Digest, Sha256};
-
-use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
 
 /// The hash of a group's name. A plan stores it in place of the fingerprints of its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

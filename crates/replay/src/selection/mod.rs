@@ -21,6 +21,18 @@ use std::time::Duration;
 
 pub use expression::{Expression, ExpressionError};
 use jiff::Timestamp;
+use redrive_dead_letter::broker_rules::matches_key;
+use redrive_dead_letter::cause::{CauseValues, CauseVariant, earlier_id};
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::{FrameworkTable, has_ambiguous_writer};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::payload::Payload;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::header::SUPERSEDED;
+use redrive_dead_letter::time::TimestampExt;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_dead_letter::{error_type, origin};
 use redrive_topology::finding::Finding;
 use redrive_topology::topic;
 
@@ -28,20 +40,8 @@ use self::notes::SelectionNotes;
 use self::parsed::ParsedMessage;
 use self::schedule::{RecoverySchedule, RecoveryScope};
 pub use self::unrecorded::earliest_failure;
-use crate::cause::{CauseValues, CauseVariant, earlier_id};
-use crate::dead_letter::broker_rules::matches_key;
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::rewrite::header::SUPERSEDED;
-use crate::dead_letter::{error_type, origin};
-use crate::framework::{FrameworkTable, has_ambiguous_writer};
-use crate::keys::{LetterRole, SharedHistory};
-use crate::message::fingerprint::Fingerprint;
-use crate::message::{HeaderValue, Message};
-use crate::payload::Payload;
+use crate::keys::{LetterRole, SharedKeyRecords};
 use crate::settings::RunFence;
-use crate::time::TimestampExt;
-use crate::words::BrokerWords;
 
 /// The criteria of a selection. Empty fields and `None` match every message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -118,7 +118,7 @@ pub struct CompiledSelection {
     fingerprints: BTreeMap<Fingerprint, u32>,
     is_for_discard: bool,
     /// It has the selector for outdated records.
-    history: Option<SharedHistory>,
+    key_records: Option<SharedKeyRecords>,
     notes: SelectionNotes,
 }
 
@@ -172,7 +172,7 @@ impl CompiledSelection {
             expression,
             fingerprints,
             is_for_discard: false,
-            history: None,
+            key_records: None,
         })
     }
 
@@ -202,22 +202,23 @@ impl CompiledSelection {
         Self { frameworks, ..self }
     }
 
-    pub fn with_history(self, history: Option<SharedHistory>) -> Self {
-        Self { history, ..self }
+    pub fn with_key_records(self, key_records: Option<SharedKeyRecords>) -> Self {
+        Self { key_records, ..self }
     }
 
-    pub(crate) fn history(&self) -> Option<&SharedHistory> {
-        self.history.as_ref()
+    pub(crate) fn key_records(&self) -> Option<&SharedKeyRecords> {
+        self.key_records.as_ref()
     }
 
     /// Whether the selector for outdated records leaves a message out.
     pub fn leaves_outdated(&self, message: &Message) -> bool {
-        self.history.as_ref().is_some_and(|history| !history.read().takes(message))
+        self.key_records.as_ref().is_some_and(|key_records| !key_records.read().takes(message))
     }
 
-    fn apply_history(&self, answer: SelectionAnswer, message: &Message) -> SelectionAnswer {
-        let is_behind =
-            || self.history.as_ref().is_some_and(|history| history.read().is_behind_delayed(message));
+    fn apply_key_records(&self, answer: SelectionAnswer, message: &Message) -> SelectionAnswer {
+        let is_behind = || {
+            self.key_records.as_ref().is_some_and(|key_records| key_records.read().is_behind_delayed(message))
+        };
         match answer {
             SelectionAnswer::Yes if self.leaves_outdated(message) || is_behind() => SelectionAnswer::No,
             answer => answer,
@@ -245,7 +246,7 @@ impl CompiledSelection {
     /// Whether a message is selected, regardless of equal messages in front of it.
     #[must_use]
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
-        self.apply_history(self.answer_for(&ParsedMessage::new(message), fence), message)
+        self.apply_key_records(self.answer_for(&ParsedMessage::new(message), fence), message)
     }
 
     fn answer_for(&self, parsed: &ParsedMessage<'_>, fence: RunFence) -> SelectionAnswer {
@@ -272,7 +273,7 @@ impl CompiledSelection {
         }
         let answer = self.apply_filters(parsed, !self.fingerprints.is_empty(), fence);
         self.add_notes(parsed.message, &answer);
-        self.apply_history(answer, parsed.message)
+        self.apply_key_records(answer, parsed.message)
     }
 
     fn note_cause(&mut self, parsed: &ParsedMessage<'_>) {
@@ -291,9 +292,9 @@ impl CompiledSelection {
         }
         if *answer == SelectionAnswer::Yes
             && self.leaves_outdated(message)
-            && let Some(history) = &self.history
+            && let Some(key_records) = &self.key_records
         {
-            self.notes.left_out.add(history.read().selected_state(message));
+            self.notes.left_out.add(key_records.read().selected_state(message));
         }
         let is_visible = |selection: &Self| {
             *answer == SelectionAnswer::Yes || !selection.failure_context().is_hidden(message)
@@ -452,9 +453,10 @@ fn any_of<'a>(wanted: &BTreeSet<String>, read: impl FnOnce() -> Option<&'a Strin
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
+    use redrive_dead_letter::message::{HeaderTable, Properties};
+    use redrive_dead_letter::time::to_epoch_seconds;
+
     use super::*;
-    use crate::message::{HeaderTable, Properties};
-    use crate::time::to_epoch_seconds;
 
     const FENCE: RunFence = RunFence { count: 10, time: Timestamp::constant(1_000_000, 0) };
 

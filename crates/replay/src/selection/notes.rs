@@ -3,16 +3,16 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::message::body_fields::to_pointer;
+use redrive_dead_letter::message::truncate;
+use redrive_dead_letter::payload::Payload;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
-use crate::cause::Cause;
 use crate::keys::LeftOutRecords;
-use crate::message::body_fields::to_pointer;
-use crate::message::truncate;
-use crate::payload::Payload;
-use crate::words::BrokerWords;
 
 const MAX_COUNTED_CAUSES: usize = 1_000;
 /// The causes that a warning lists, and the characters of each summary. They fit into a finding.

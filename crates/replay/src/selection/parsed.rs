@@ -2,10 +2,10 @@
 
 use std::cell::OnceCell;
 
-use crate::cause::CauseValues;
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
+use redrive_dead_letter::cause::CauseValues;
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 
 /// Computes each value when it is first needed, and only once. All calls must pass the context of one selection.
 pub struct ParsedMessage<'a> {

@@ -6,11 +6,10 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-
-use crate::dead_letter::rewrite::header;
-use crate::message::Message;
-use crate::message::header_types::read_integer;
-use crate::time::TimestampExt;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::header_types::read_integer;
+use redrive_dead_letter::rewrite::header;
+use redrive_dead_letter::time::TimestampExt;
 
 const MAX_REPEATS: u64 = 10;
 const REPEATS_WITHOUT_PAUSE: u64 = 3;
@@ -34,9 +33,8 @@ pub(super) fn is_due(repeats: u64, last_replay: Timestamp, rollout_end: Timestam
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::time::from_epoch_millis;
     use rstest::rstest;
-
-    use crate::time::from_epoch_millis;
 
     const DAY: u64 = 86_400_000;
 

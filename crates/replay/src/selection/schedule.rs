@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::header_types::read_integer;
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::rewrite::header;
+use redrive_dead_letter::time::{from_epoch_millis, to_epoch_seconds};
 
 use super::attempts::{AttemptRule, MessageAttempts, NextAttempt};
 pub use super::attempts::{MessageSchedule, POISON_REPLAYS};
 use super::{Criteria, rollout_repeats};
-use crate::cause::Cause;
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::rewrite::header;
-use crate::framework::FrameworkTable;
-use crate::message::fingerprint::Fingerprint;
-use crate::message::header_types::read_integer;
-use crate::message::{HeaderValue, Message};
 pub use crate::settings::thresholds::MAX_AGE;
-use crate::time::{from_epoch_millis, to_epoch_seconds};
 
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, PartialEq, Eq)]

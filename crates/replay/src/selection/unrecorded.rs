@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::broker_rules::{MissingTarget, missing_target};
+use redrive_dead_letter::message::Message;
 
 use super::{CompiledSelection, Criteria};
-use crate::dead_letter::broker_rules::{MissingTarget, missing_target};
-use crate::message::Message;
 use crate::settings::RunFence;
 
 /// When a message was sent, in seconds since 1970, if a redrive policy has moved it at some later time.
@@ -75,11 +75,11 @@ impl CompiledSelection {
 mod tests {
     use std::time::Duration;
 
+    use redrive_dead_letter::sqs::format::{Arn, ReceivedMessage};
+    use redrive_dead_letter::time::to_epoch_millis;
     use rstest::rstest;
 
     use super::*;
-    use crate::sqs::format::{Arn, ReceivedMessage};
-    use crate::time::to_epoch_millis;
 
     #[rstest]
     #[case(None, Some(90), Some(true))]

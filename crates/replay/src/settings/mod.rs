@@ -1,16 +1,14 @@
 //! The settings of one run, checked and with every default filled in.
 
-pub(crate) mod edit_failure;
 pub mod setting_names;
 pub mod thresholds;
 
 use std::time::Duration;
 
 use jiff::Timestamp;
-
-use self::edit_failure::EditFailure;
-use crate::message::Outgoing;
-use crate::time::TimestampExt;
+use redrive_dead_letter::edit::edit_failure::EditFailure;
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::time::TimestampExt;
 
 /// Where messages move to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,45 +40,6 @@ impl ReplayTarget {
             _ => None,
         }
     }
-}
-
-/// What happens to a moved message that fails again.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FailureHandling {
-    /// It returns directly to the dead-letter queue.
-    DeadLetter,
-    /// It goes through all retries again.
-    Retry,
-}
-
-/// A header by which consumers recognise a message that they have seen.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct IdempotencyHeader {
-    /// Its name.
-    pub header: String,
-    /// Whether messages that lack it get it.
-    pub generate: bool,
-}
-
-/// How moved messages are rewritten.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rewriting {
-    /// The replay as `namespace/name`, kept in a header.
-    pub request: String,
-    /// The pipeline's work queue. The headers of a replay apply only in its pipeline.
-    pub work_queue: String,
-    /// The resource's UID, part of each replay id.
-    pub run: String,
-    /// What happens to a message that fails again.
-    pub on_failure: FailureHandling,
-    /// Whether a message keeps its own time to live.
-    pub keep_expiration: bool,
-    /// The idempotency header, if consumers use one.
-    pub idempotency: Option<IdempotencyHeader>,
-    /// How often one message may be replayed.
-    pub max_replays: u32,
-    /// The queue for messages replayed too often; without it they are left in the replayed queue.
-    pub replay_limit_queue: Option<String>,
 }
 
 /// How fast messages move. May change during a run.

@@ -2,10 +2,9 @@
 //!
 //! Left out: settings that only a replay of a pipeline has. Texts always name their fields.
 
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_topology::validate::Problem;
-
-use crate::message::broker::BrokerKind;
-use crate::words::{BrokerWords, capitalized};
 
 /// A setting that texts name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting;
 
-use crate::sqs::format::queue_settings::QueueSettings;
 use crate::sqs::routes::DeadLetterSources;
 
 const MAX_RETENTION: Duration = Duration::from_hours(14 * 24);
@@ -135,10 +135,10 @@ fn check_retention(work: &QueueSettings, dead_letters: &QueueSettings) -> Option
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::sqs::format::queue_settings::RedrivePolicy;
     use rstest::rstest;
 
     use super::*;
-    use crate::sqs::format::queue_settings::RedrivePolicy;
 
     fn queue(days: u64) -> QueueSettings {
         QueueSettings { retention: Some(Duration::from_hours(24 * days)), ..QueueSettings::default() }

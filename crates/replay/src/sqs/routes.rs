@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_dead_letter::message::origin::FIFO_SUFFIX;
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use crate::kafka::topic::is_dead_letter_name;
-use crate::message::origin::FIFO_SUFFIX;
-use crate::sqs::format::queue_settings::QueueSettings;
 
 /// For each target of a redrive policy, the queues with that policy.
 pub struct DeadLetterSources<'a>(BTreeMap<&'a str, BTreeSet<&'a str>>);

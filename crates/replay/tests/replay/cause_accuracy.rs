@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flate2::read::GzDecoder;
-use redrive_replay::cause::{Cause, CauseVariant};
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::framework::FrameworkTable;
-use redrive_replay::message::{Message, Properties};
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::{Message, Properties};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use serde_json::{Deserializer, Value};
 
 /// `tests/causes/README.md` has these figures.

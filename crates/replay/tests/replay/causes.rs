@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use redrive_replay::cause::message_statistics::MessageStatistics;
-use redrive_replay::cause::{Cause, CauseVariant};
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::cause::message_statistics::MessageStatistics;
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -239,7 +239,7 @@ proptest::proptest! {
     #[test]
     fn any_text_has_a_cause(text in r#"([ -~\n\té“]|'|"|=|: |---> |Caused by: |://){0,60}"#) {
         for header in ["x-error-message", "rbs2-error-details"] {
-            assert!(redrive_replay::cause::is_id(&cause(&json!({header: text})).id()));
+            assert!(redrive_dead_letter::cause::is_id(&cause(&json!({header: text})).id()));
         }
     }
 }

@@ -1,10 +1,9 @@
 //! Where, why and when a message has failed, as brokers and libraries write it.
 
-use redrive_replay::dead_letter::failure::Failure;
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::framework::FrameworkTable;
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use rstest::rstest;
 
 /// 2026-01-02T10:00:00Z.

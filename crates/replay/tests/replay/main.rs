@@ -6,6 +6,7 @@ mod cause_accuracy;
 mod causes;
 mod engine;
 mod failures;
+mod formats;
 mod plans;
 mod preflight;
 mod rewriting;

@@ -1,6 +1,6 @@
 //! Findings from given facts, by the same steps as the plan of a replay worker.
 
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::facts::{PreflightFacts, TargetFacts};
 use redrive_replay::plan::preflight::{PlannedRead, RequestedRun, object_findings, with_message_findings};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use redrive_replay::dead_letter::compatibility::Incompatibility;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::compatibility::Incompatibility;
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
@@ -288,11 +288,8 @@ fn findings_about_messages_include_their_counts() {
             first_error: Some("no key".to_owned()),
         },
         colliding: 6,
-        incompatible: [(
-            ("Celery", redrive_replay::dead_letter::compatibility::Incompatibility::FailureNotKept),
-            13,
-        )]
-        .into(),
+        incompatible: [(("Celery", redrive_dead_letter::compatibility::Incompatibility::FailureNotKept), 13)]
+            .into(),
         amqp10: 14,
         expiring: 7,
         stale_replies: 8,

@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use proptest::prelude::*;
-use redrive_replay::dead_letter::origin;
-use redrive_replay::dead_letter::rewrite::{
+use redrive_dead_letter::message::{
+    HeaderTable, HeaderValue, Message, MessageOrigin, Outgoing, Properties, size,
+};
+use redrive_dead_letter::origin;
+use redrive_dead_letter::rewrite::{
     PublishAddress, Purpose, STRIPPED, Unmovable, Wire, header, replays, rewrite,
 };
-use redrive_replay::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Outgoing, Properties, size};
-use redrive_replay::settings::{FailureHandling, IdempotencyHeader, Rewriting};
+use redrive_dead_letter::rewriting::{FailureHandling, IdempotencyHeader, Rewriting};
 
 /// Some of the frameworks' retry counters, which a replay must remove.
 const RETRY_COUNTERS: [&str; 7] = [

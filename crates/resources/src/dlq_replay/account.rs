@@ -21,7 +21,7 @@ pub struct OidcAccount {
 
 impl DlqReplaySpec {
     /// False if either account is unknown. Only the names can be compared then.
-    pub(crate) fn is_requested_by(&self, account: Option<&OidcAccount>) -> bool {
+    pub fn is_requested_by(&self, account: Option<&OidcAccount>) -> bool {
         account.is_some() && self.requester_account.as_ref() == account
     }
 }

@@ -12,16 +12,15 @@ use redrive_topology::pipeline::Pipeline;
 use redrive_topology::spec::Mode;
 use redrive_topology::validate::Problem;
 
-use super::ReplayChange;
 use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
-use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, RunName};
-use crate::resources::annotations::REPLAY_FINALIZER;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::field_phrase::FieldPhrase;
-use crate::resources::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
-use crate::resources::{
+use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayChange, ReplayRecovery, RunName};
+use crate::annotations::REPLAY_FINALIZER;
+use crate::conditions::ReplayReason;
+use crate::field_phrase::FieldPhrase;
+use crate::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
+use crate::{
     Duration, Guard, OnFailure, Pace, QueueRole, RecoveryOverload, ReplayFrom, ReplayOperation, RetryMode,
     RetryPipeline, RetryPipelineSpec,
 };
@@ -31,13 +30,13 @@ const TIME_TO_LIVE: Duration = Duration::from_secs(24 * 3_600);
 impl RetryPipelineSpec {
     /// The replay of the recovery rule, if there is a rule, for the pipeline with this name.
     #[must_use]
-    pub(crate) fn automatic_replay(&self, name: &str, others_succeed: bool) -> Option<DlqReplaySpec> {
+    pub fn automatic_replay(&self, name: &str, others_succeed: bool) -> Option<DlqReplaySpec> {
         self.replay_of_rule(name, ReplayRecovery { others_succeed, ..ReplayRecovery::default() }, None, None)
     }
 
     /// Like [`Self::automatic_replay`], with all values that the operator has `observed`. A rule without a rate gets
     /// `rate_limit`. Any rate stays below that of an `overload`.
-    pub(crate) fn replay_of_rule(
+    pub fn replay_of_rule(
         &self,
         name: &str,
         observed: ReplayRecovery,
@@ -79,7 +78,7 @@ impl RetryPipelineSpec {
     ///
     /// # Errors
     /// All problems of the rule, each with its field in the pipeline.
-    pub(crate) fn recovery_settings(&self, pipeline: &Pipeline) -> Result<Option<RunSettings>, Vec<Problem>> {
+    pub fn recovery_settings(&self, pipeline: &Pipeline) -> Result<Option<RunSettings>, Vec<Problem>> {
         let Some(replay) = self.automatic_replay("", false) else { return Ok(None) };
         let problem =
             |field: &str, message: &str| Problem { field: field.to_owned(), message: message.to_owned() };
@@ -131,7 +130,7 @@ impl RetryPipeline {
     }
 
     /// The retry queues that the messages of a replay pass if they fail. `None` if they are not retried.
-    pub(crate) fn retry_queues_of(&self, replay: &DlqReplaySpec) -> Option<Vec<String>> {
+    pub fn retry_queues_of(&self, replay: &DlqReplaySpec) -> Option<Vec<String>> {
         let has_retries = match self.spec.mode() {
             RetryMode::None => false,
             RetryMode::Broker => replay.on_failure == Some(OnFailure::Retry),
@@ -160,7 +159,7 @@ impl RetryPipeline {
 
 impl DlqReplay {
     /// Whether it reads its queue, or is about to.
-    pub(crate) fn needs_queue(&self) -> bool {
+    pub fn needs_queue(&self) -> bool {
         let is_waiting =
             matches!(self.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
                 || (self.spec.suspend && self.stage().is_none_or(ReplayStage::has_released_queue));
@@ -169,7 +168,7 @@ impl DlqReplay {
 
     /// Whether recovery must leave the planned messages, but may move others: a user has paused this replay, or it is a
     /// discard, set-aside or edit that awaits approval or was rejected. A paused discard keeps the whole queue.
-    pub(crate) fn withholds_messages(&self) -> bool {
+    pub fn withholds_messages(&self) -> bool {
         if self.is_rejected() {
             return true;
         }
@@ -191,7 +190,7 @@ impl DlqReplay {
 
     /// Whether such a request was cancelled instead of approved. The finalizer keeps its plan until it is deleted. A plan
     /// that its requester has not started is no request yet.
-    pub(crate) fn is_rejected(&self) -> bool {
+    pub fn is_rejected(&self) -> bool {
         let is_by_reviewer =
             self.cancelled_by().is_some_and(|user| Some(user) != self.spec.requested_by.as_ref());
         self.spec.cancel
@@ -208,7 +207,7 @@ impl DlqReplay {
     }
 
     /// Why a replay with `spec.cancel` ends.
-    pub(crate) fn cancellation(&self) -> String {
+    pub fn cancellation(&self) -> String {
         let cancelled = FieldPhrase::Cancelled;
         match self.is_automatic() {
             true => format!(
@@ -220,7 +219,7 @@ impl DlqReplay {
 
     /// Whether the pipeline's current rule would create this replay. Users may only suspend or cancel it.
     #[must_use]
-    pub(crate) fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {
+    pub fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {
         let own = DlqReplaySpec { requested_by: None, suspend: false, cancel: false, ..self.spec.clone() };
         // An outdated CRD drops the field of the status.
         let announced = pipeline.recovery_status().and_then(|status| status.rate_limit);
@@ -233,7 +232,7 @@ impl DlqReplay {
 }
 
 impl DlqReplaySpec {
-    pub(crate) fn rate(&self) -> Option<i32> {
+    pub fn rate(&self) -> Option<i32> {
         self.pace.as_ref()?.messages_per_second
     }
 }

@@ -3,24 +3,24 @@
 use redrive_topology::finding_code::FindingCode;
 
 use super::{DlqReplay, ReplayPlan, ReplayProgress, ReplaySummary, StayReason, StayedMessages};
-use crate::resources::conditions::{ReplayReason, now};
+use crate::conditions::{ReplayReason, now};
 
 impl ReplayProgress {
     /// The possible duplicates if the replay ends now. A killed worker's unsettled messages join
     /// `duplicates_possible` only if a later worker runs the engine.
-    pub(crate) fn max_duplicates(&self) -> i64 {
+    pub fn max_duplicates(&self) -> i64 {
         self.duplicates_possible + self.in_flight
     }
 
     /// Messages that the replay has taken out of its queue.
     #[must_use]
-    pub(crate) fn moved(&self) -> i64 {
+    pub fn moved(&self) -> i64 {
         self.replayed.saturating_add(self.quarantined)
     }
 
     /// Messages that have left the queue in any way.
     #[must_use]
-    pub(crate) fn gone(&self) -> i64 {
+    pub fn gone(&self) -> i64 {
         self.moved() + self.disappeared.unwrap_or_default() + self.uncounted.unwrap_or_default()
     }
 }
@@ -32,20 +32,20 @@ impl ReplayPlan {
     }
 
     /// Messages of the queue that are not selected.
-    pub(crate) fn unselected(&self) -> i64 {
+    pub fn unselected(&self) -> i64 {
         (self.in_queue - self.matching).max(0)
     }
 }
 
 impl DlqReplay {
     /// Whether it is a dry run, or has neither started nor ended.
-    pub(crate) fn is_under_review(&self) -> bool {
+    pub fn is_under_review(&self) -> bool {
         self.spec.dry_run || self.admission().is_none() && self.summary().is_none()
     }
 
     /// The maximum number of messages to move: the lowest of `select.limit`, the approval and the admission.
     #[must_use]
-    pub(crate) fn message_limit(&self) -> Option<i64> {
+    pub fn message_limit(&self) -> Option<i64> {
         let own = self.spec.select.as_ref().and_then(|select| select.limit);
         let admitted = self.status.as_ref().and_then(|status| status.admission.as_ref()?.max_messages);
         let approved = self.spec.approval.as_ref().map(|approval| approval.max_messages);
@@ -66,12 +66,12 @@ impl DlqReplay {
 
     /// How many messages of the queue its plan did not select.
     #[must_use]
-    pub(crate) fn unselected(&self) -> i64 {
+    pub fn unselected(&self) -> i64 {
         self.plan().map_or(0, ReplayPlan::unselected)
     }
 
     /// The summary of the replay if it ends now.
-    pub(crate) fn to_summary(&self, result: ReplayReason, message: &str) -> ReplaySummary {
+    pub fn to_summary(&self, result: ReplayReason, message: &str) -> ReplaySummary {
         let mut progress = self.progress().cloned().unwrap_or_default();
         let mut stayed = self.stayed(result);
         let is_exact = self.plan().is_some_and(|plan| plan.exact.is_some());
@@ -110,7 +110,7 @@ impl DlqReplay {
     /// Selected messages that are still in the queue if the replay ends with this result; `None` if it never began to
     /// read, or if their groups may hide some.
     #[must_use]
-    pub(crate) fn stayed(&self, result: ReplayReason) -> Option<i64> {
+    pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
         let progress = self.status.as_ref()?.progress.as_ref()?;
         let in_queue = progress.fence.as_ref()?.count;
         if let Some(exact) = self.plan().and_then(|plan| plan.exact.as_ref()) {

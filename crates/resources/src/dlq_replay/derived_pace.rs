@@ -8,7 +8,7 @@ use redrive_replay::plan::duration;
 use super::DlqReplaySpec;
 use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::{DEFAULT_BATCH, DEFAULT_RATE, DEFAULT_WINDOW, MAX_RATE};
-use crate::resources::{Duration, ReplayOperation, ReplayPolicy};
+use crate::{Duration, ReplayOperation, ReplayPolicy};
 
 /// Each batch waits for a check of the queues, and each window for its confirms.
 const BATCHES_PER_SECOND: i32 = 10;
@@ -25,12 +25,12 @@ pub fn sufficient_deadline(expected: std::time::Duration) -> Duration {
 
 impl DlqReplaySpec {
     /// The rate for a user who names none. A discard reaches no consumer, so only a pipeline's `max_rate` limits it.
-    pub(crate) fn usual_rate(&self, max_rate: Option<i32>) -> i32 {
+    pub fn usual_rate(&self, max_rate: Option<i32>) -> i32 {
         let rate = if self.operation() == ReplayOperation::Discard { MAX_RATE } else { DEFAULT_RATE };
         rate.min(max_rate.unwrap_or(MAX_RATE))
     }
 
-    pub(crate) fn derive_discard_rate(&mut self, max_rate: Option<i32>) {
+    pub fn derive_discard_rate(&mut self, max_rate: Option<i32>) {
         if self.operation() == ReplayOperation::Discard {
             let rate = self.usual_rate(max_rate);
             self.pace.get_or_insert_default().messages_per_second.get_or_insert(rate);
@@ -39,7 +39,7 @@ impl DlqReplaySpec {
 
     /// Gives a replay of at most `available` messages the time that it needs. Only for a user who confirms the plan:
     /// scripts and manifests may rely on the default deadline.
-    pub(crate) fn derive_deadline(&mut self, available: u64, policy: &ReplayPolicy) {
+    pub fn derive_deadline(&mut self, available: u64, policy: &ReplayPolicy) {
         let select = self.select.clone().unwrap_or_default();
         let listed = (!select.fingerprints.is_empty()).then_some(select.fingerprints.len() as u64);
         let limits = [select.limit.map(i64::unsigned_abs), listed, Some(self.scan_limit().unsigned_abs())];
@@ -52,7 +52,7 @@ impl DlqReplaySpec {
     }
 
     /// Replaces a default deadline that is too short for a run of this length.
-    pub(crate) fn extend_deadline(&mut self, expected: std::time::Duration) {
+    pub fn extend_deadline(&mut self, expected: std::time::Duration) {
         let deadline = sufficient_deadline(expected);
         if deadline > DEFAULT_DEADLINE {
             self.deadline.get_or_insert(deadline);
@@ -60,7 +60,7 @@ impl DlqReplaySpec {
     }
 
     /// Raises batch and window if their defaults would limit the rate. With a pause, the batch is a part of the rate.
-    pub(crate) fn derive_batch_and_window(&mut self) {
+    pub fn derive_batch_and_window(&mut self) {
         let Some(pace) = &mut self.pace else { return };
         let messages = pace.messages_per_second.unwrap_or_default() / BATCHES_PER_SECOND;
         if messages > DEFAULT_BATCH && pace.pause_between_batches.is_none() {
@@ -78,7 +78,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::resources::ReplayTo;
+    use crate::ReplayTo;
 
     #[rstest]
     #[case::small(json!({}), 18_000, None)]

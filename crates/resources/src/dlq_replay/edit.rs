@@ -3,13 +3,13 @@
 //! An edit is a target, because older CRDs, operators and workers refuse an unknown target. They would ignore an unknown
 //! field, and replay without the edit.
 
-use redrive_replay::edit::{JsonPatch, MessageEdit, is_managed_header, is_protected_header};
+use redrive_dead_letter::edit::{JsonPatch, MessageEdit, is_managed_header, is_protected_header};
 use redrive_topology::validate::Problem;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DlqReplaySpec, ReplayTo, TargetExchange, TargetQueue};
-use crate::resources::{ReplayPolicy, rules, schema};
+use crate::{ReplayPolicy, rules, schema};
 
 const MAX_HEADERS: usize = 16;
 const MAX_VALUE: usize = 1_024;
@@ -73,12 +73,12 @@ pub enum EditedTarget {
 }
 
 impl DlqReplaySpec {
-    pub(crate) fn edit(&self) -> Option<&ReplayEdit> {
+    pub fn edit(&self) -> Option<&ReplayEdit> {
         if let Some(ReplayTo::Edited(edit)) = &self.to { Some(edit) } else { None }
     }
 
     /// Sets the changes of `edit`, and keeps the current target.
-    pub(crate) fn set_edit(&mut self, edit: ReplayEdit) -> Result<(), &'static str> {
+    pub fn set_edit(&mut self, edit: ReplayEdit) -> Result<(), &'static str> {
         let target = match self.to() {
             ReplayTo::WorkQueue {} => None,
             ReplayTo::Origin {} => Some(EditedTarget::Origin {}),
@@ -108,7 +108,7 @@ impl ReplayEdit {
         }
     }
 
-    pub(crate) fn why_forbidden(&self, policy: &ReplayPolicy) -> Option<&'static str> {
+    pub fn why_forbidden(&self, policy: &ReplayPolicy) -> Option<&'static str> {
         if !policy.allow_edit {
             return Some(
                 "the pipeline does not allow edits, which need replayPolicy.allowEdit and a queue for the originals",
@@ -120,7 +120,7 @@ impl ReplayEdit {
     }
 
     /// Repeats the rules of the CRD for replays without a cluster, and parses the patch.
-    pub(crate) fn compile(&self) -> Result<MessageEdit, Vec<Problem>> {
+    pub fn compile(&self) -> Result<MessageEdit, Vec<Problem>> {
         let mut edit = MessageEdit::default();
         let mut problems = Vec::new();
         let mut add = |field: &str, message| problems.push(Problem { field: field.to_owned(), message });

@@ -7,11 +7,11 @@ use redrive_topology::finding_code::FindingCode;
 
 use super::ReplayPlan;
 use super::stored_finding::MAX_FINDING;
-use crate::resources::conditions::cut;
+use crate::conditions::cut;
 
 impl ReplayPlan {
     /// Binds the plan and its hash to its groups and its time.
-    pub(crate) fn bind_to_groups(&mut self, list: &PlannedMessages, names: &str) {
+    pub fn bind_to_groups(&mut self, list: &PlannedMessages, names: &str) {
         let names = cut(names, MAX_FINDING / 2);
         let digest = list.digest();
         let made = self.made.0;
@@ -25,16 +25,16 @@ impl ReplayPlan {
         self.stored_facts.get_or_insert_default().groups_digest = Some(digest);
     }
 
-    pub(crate) fn moves_groups(&self) -> bool {
+    pub fn moves_groups(&self) -> bool {
         self.facts().groups_digest.is_some()
     }
 
     /// Whether a worker needs the list of the plan's messages or groups.
-    pub(crate) fn has_stored_list(&self) -> bool {
+    pub fn has_stored_list(&self) -> bool {
         self.stored_digest().is_some()
     }
 
-    pub(crate) fn stored_digest(&self) -> Option<String> {
+    pub fn stored_digest(&self) -> Option<String> {
         match &self.exact {
             Some(exact) => Some(exact.digest.clone()),
             None => self.facts().groups_digest.clone(),
@@ -42,17 +42,17 @@ impl ReplayPlan {
     }
 
     /// Whether `matching` is only a lower bound.
-    pub(crate) fn has_unseen_messages(&self) -> bool {
+    pub fn has_unseen_messages(&self) -> bool {
         self.finding(FindingCode::UnseenMessages).is_some()
     }
 
     /// The number of messages that an approval or a budget must allow, before any limit.
-    pub(crate) fn max_messages(&self) -> i64 {
+    pub fn max_messages(&self) -> i64 {
         if self.has_unseen_messages() { self.in_queue } else { self.movable() }
     }
 
     /// The matching messages that can move.
-    pub(crate) fn movable(&self) -> i64 {
+    pub fn movable(&self) -> i64 {
         (self.matching - self.staying.unwrap_or_default()).max(0)
     }
 }

@@ -4,10 +4,10 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::{DlqReplay, DlqReplaySpec};
-use crate::resources::{ReplayPolicy, RetryPipeline};
+use crate::{ReplayPolicy, RetryPipeline};
 
 impl DlqReplaySpec {
-    pub(crate) fn within_max_rate(&self, policy: &ReplayPolicy) -> Self {
+    pub fn within_max_rate(&self, policy: &ReplayPolicy) -> Self {
         let most = policy.resolved().max_rate;
         let mut spec = self.clone();
         if let Some(pace) = &mut spec.pace {
@@ -20,7 +20,7 @@ impl DlqReplaySpec {
 }
 
 impl DlqReplay {
-    pub(crate) fn capped_rate_finding(&self, pipeline: &RetryPipeline) -> Option<Finding> {
+    pub fn capped_rate_finding(&self, pipeline: &RetryPipeline) -> Option<Finding> {
         let words = pipeline.spec.broker.capabilities().words;
         let most = pipeline.spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let rate = self.spec.rate().filter(|rate| *rate > most)?;

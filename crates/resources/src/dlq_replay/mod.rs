@@ -23,17 +23,15 @@ mod stored_facts;
 mod stored_finding;
 
 pub use accepted_loss::AcceptedLoss;
-pub use account::MAX_ACCOUNT_FIELD;
-pub use account::OidcAccount;
+pub use account::{MAX_ACCOUNT_FIELD, OidcAccount};
 pub use cause_result::CauseResult;
 pub use derived_pace::sufficient_deadline;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 use kube::CustomResource;
 pub use plan::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
 pub use release::AfterRelease;
-pub use run::RunName;
 pub use run::numbers::MAX_RATE;
-pub use run::{DEFAULT_DEADLINE, InvalidRun};
+pub use run::{DEFAULT_DEADLINE, InvalidRun, RunName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use stage::StageFields;
@@ -251,7 +249,7 @@ pub struct ReplayRecovery {
 
 impl DlqReplay {
     /// The status, once the operator has reported. Until then, the status is the default of the CRD.
-    pub(crate) fn reported_status(&self) -> Option<&DlqReplayStatus> {
+    pub fn reported_status(&self) -> Option<&DlqReplayStatus> {
         self.status.as_ref().filter(|status| !status.conditions.is_empty())
     }
 
@@ -276,11 +274,11 @@ impl DlqReplay {
         self.spec.recovery.is_some()
     }
 
-    pub(crate) fn plan(&self) -> Option<&ReplayPlan> {
+    pub fn plan(&self) -> Option<&ReplayPlan> {
         self.status.as_ref()?.plan.as_ref()
     }
 
-    pub(crate) fn progress(&self) -> Option<&ReplayProgress> {
+    pub fn progress(&self) -> Option<&ReplayProgress> {
         self.status.as_ref()?.progress.as_ref()
     }
 
@@ -302,12 +300,12 @@ impl DlqReplay {
 
 impl DlqReplaySpec {
     /// The queue to read from.
-    pub(crate) fn from(&self) -> ReplayFrom {
+    pub fn from(&self) -> ReplayFrom {
         self.from.clone().unwrap_or(ReplayFrom::DeadLetter {})
     }
 
     /// The hash of `spec.from` for the pipeline's records; `None` for the dead-letter queue.
-    pub(crate) fn queue_hash(&self) -> Option<String> {
+    pub fn queue_hash(&self) -> Option<String> {
         use sha2::{Digest, Sha256};
         let from = self.from.as_ref().filter(|from| !matches!(from, ReplayFrom::DeadLetter {}))?;
         let digest = Sha256::digest(serde_json::to_vec(from).ok()?);
@@ -315,7 +313,7 @@ impl DlqReplaySpec {
     }
 
     /// Where messages move to, with or without an edit. Never [`ReplayTo::Edited`].
-    pub(crate) fn to(&self) -> ReplayTo {
+    pub fn to(&self) -> ReplayTo {
         match &self.to {
             Some(ReplayTo::Edited(edit)) => edit.target(),
             to => to.clone().unwrap_or(ReplayTo::WorkQueue {}),
@@ -323,12 +321,12 @@ impl DlqReplaySpec {
     }
 
     /// Whether the results of the moved messages set the pace.
-    pub(crate) fn is_adaptive(&self) -> bool {
+    pub fn is_adaptive(&self) -> bool {
         self.adaptive_pace || self.recovery.is_some()
     }
 
     /// The operation that follows from the target.
-    pub(crate) fn operation(&self) -> ReplayOperation {
+    pub fn operation(&self) -> ReplayOperation {
         match self.to().kind() {
             TargetKind::WorkQueue | TargetKind::Origin | TargetKind::Queue | TargetKind::Exchange => {
                 ReplayOperation::Replay

@@ -1,21 +1,21 @@
 //! The outcome of a replay. Its worker starts from the end that the run has reached, and adds what it learns afterwards.
 
 use super::ProgressOutcome;
-use crate::resources::conditions::{ReplayReason, now, shortened};
+use crate::conditions::{ReplayReason, now, shortened};
 
 impl ProgressOutcome {
     /// The outcome of a replay that ends now.
-    pub(crate) fn new(result: ReplayReason, message: &str) -> Self {
+    pub fn new(result: ReplayReason, message: &str) -> Self {
         Self { result, message: shortened(message), finished: now() }
     }
 
     /// Appends a clause to the message.
-    pub(crate) fn with(self, clause: &str) -> Self {
+    pub fn with(self, clause: &str) -> Self {
         Self { message: shortened(format!("{}; {clause}", self.message)), ..self }
     }
 
     /// Appends a clause that rules out success. Any other result than `Completed` stays.
-    pub(crate) fn with_failure(mut self, clause: &str) -> Self {
+    pub fn with_failure(mut self, clause: &str) -> Self {
         if self.result == ReplayReason::Completed {
             self.result = ReplayReason::CompletedWithFailures;
         }

@@ -1,11 +1,11 @@
 //! The two requests that follow a plan with outdated records.
 
 use super::{DlqReplay, DlqReplaySpec, ReplayTo};
-use crate::resources::{OutdatedRecords, ReplayOperation, Selection};
+use crate::{OutdatedRecords, ReplayOperation, Selection};
 
 impl DlqReplay {
     /// Whether a user's plan would replay outdated records, although it has not asked for just those.
-    pub(crate) fn mixes_outdated_records(&self) -> bool {
+    pub fn mixes_outdated_records(&self) -> bool {
         let selector = self.spec.select.as_ref().and_then(|select| select.outdated);
         self.spec.operation() == ReplayOperation::Replay
             && !self.is_automatic()
@@ -16,7 +16,7 @@ impl DlqReplay {
 
 impl DlqReplaySpec {
     /// The same replay without outdated records. It has neither a requester nor an approval.
-    pub(crate) fn without_outdated(&self) -> Self {
+    pub fn without_outdated(&self) -> Self {
         let select =
             Selection { outdated: Some(OutdatedRecords::Exclude), ..self.select.clone().unwrap_or_default() };
         Self {
@@ -31,7 +31,7 @@ impl DlqReplaySpec {
     }
 
     /// A discard of the outdated records that this selection matches.
-    pub(crate) fn discarding_outdated(&self) -> Self {
+    pub fn discarding_outdated(&self) -> Self {
         let select = self.select.clone().unwrap_or_default();
         Self {
             pipeline_ref: self.pipeline_ref.clone(),

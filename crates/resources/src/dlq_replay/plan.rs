@@ -1,13 +1,13 @@
 //! Converts a plan to its form in the status, within the limits of the schema.
 
 use k8s_openapi::jiff::Timestamp;
-use redrive_replay::cause::sketch::TopValues;
-use redrive_replay::cause::{CauseSummary, VariantSummary, cause_of_id};
+use redrive_dead_letter::cause::sketch::TopValues;
+use redrive_dead_letter::cause::{CauseSummary, VariantSummary, cause_of_id};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES, PlannedMessages};
 use redrive_replay::plan::{PlannedReplay, hash};
 use redrive_replay::selection::end_offsets::EndOffsets;
-use redrive_replay::words::BrokerWords;
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
@@ -15,8 +15,8 @@ use super::{
     Bucket, CauseCount, ExactPlan, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, StoredFinding,
     VariantCount,
 };
-use crate::resources::conditions::{cut, now};
-use crate::resources::{Duration, ReplayOperation, Time};
+use crate::conditions::{cut, now};
+use crate::{Duration, ReplayOperation, Time};
 
 /// The maximum number of findings, and of routes, in a status.
 pub const MAX_PLAN_ITEMS: usize = 64;
@@ -76,30 +76,30 @@ impl From<PlannedOffsets> for EndOffsets {
 }
 
 impl ReplayPlan {
-    pub(crate) fn add_findings(&mut self, findings: impl IntoIterator<Item = Finding>) {
+    pub fn add_findings(&mut self, findings: impl IntoIterator<Item = Finding>) {
         self.findings.extend(findings.into_iter().map(StoredFinding::from));
     }
 
     /// Makes the finding with this code an error, with the message that `explain` builds from its own.
-    pub(crate) fn refuse_for(&mut self, code: FindingCode, explain: impl FnOnce(&str) -> String) {
+    pub fn refuse_for(&mut self, code: FindingCode, explain: impl FnOnce(&str) -> String) {
         if let Some(finding) = self.findings.iter_mut().find(|finding| finding.code == code) {
             *finding = Finding::error(code, explain(&finding.message)).into();
         }
     }
 
     /// Whether an error has ended the plan before it counted its selection. `matching` is then no count.
-    pub(crate) fn is_uncounted(&self) -> bool {
+    pub fn is_uncounted(&self) -> bool {
         let has_error = self.findings.iter().any(|finding| finding.severity == Severity::Error);
         has_error && self.matching == 0 && self.expected_duration.is_none()
     }
 
     /// The largest variants of a cause; empty unless it has several.
-    pub(crate) fn variants_of(&self, cause_id: &str) -> impl Iterator<Item = &VariantCount> {
+    pub fn variants_of(&self, cause_id: &str) -> impl Iterator<Item = &VariantCount> {
         self.variants.iter().filter(move |variant| cause_of_id(&variant.id) == cause_id)
     }
 
     /// Binds the plan and its hash to its messages, or to its time if they are too many.
-    pub(crate) fn bind_to(&mut self, messages: Option<&PlannedMessages>, words: BrokerWords) {
+    pub fn bind_to(&mut self, messages: Option<&PlannedMessages>, words: BrokerWords) {
         self.exact = messages.map(|all| ExactPlan {
             messages: all.count().cast_signed(),
             digest: all.digest(),
@@ -123,7 +123,7 @@ impl ReplayPlan {
     }
 
     /// Limits the plan by its time instead of its messages, with a finding that ends with `why`.
-    pub(crate) fn use_cut_off(&mut self, why: &str, words: BrokerWords) {
+    pub fn use_cut_off(&mut self, why: &str, words: BrokerWords) {
         self.exact = None;
         self.cut_off = Some(self.made.clone());
         let message = format!(
@@ -171,7 +171,7 @@ impl From<&VariantSummary> for VariantCount {
 
 impl VariantCount {
     /// The label, or else the inner type. It can be empty.
-    pub(crate) fn description(&self) -> &str {
+    pub fn description(&self) -> &str {
         self.label.as_deref().or(self.inner_type.as_deref()).unwrap_or_default()
     }
 }
@@ -209,8 +209,8 @@ pub fn buckets(top: &TopValues) -> Vec<Bucket> {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::capabilities::Capabilities;
-    use redrive_replay::cause::{Cause, CauseExample};
+    use redrive_dead_letter::capabilities::Capabilities;
+    use redrive_dead_letter::cause::{Cause, CauseExample};
 
     use super::*;
 

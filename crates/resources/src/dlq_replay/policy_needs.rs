@@ -3,10 +3,10 @@
 use redrive_replay::selection::Expression;
 
 use super::{DlqReplaySpec, ReplayTo};
-use crate::resources::{PolicyNeed, ReplayPolicy, RetryPipeline, Selection};
+use crate::{PolicyNeed, ReplayPolicy, RetryPipeline, Selection};
 
 impl DlqReplaySpec {
-    pub(crate) fn policy_needs(&self, pipeline: &RetryPipeline) -> Vec<PolicyNeed> {
+    pub fn policy_needs(&self, pipeline: &RetryPipeline) -> Vec<PolicyNeed> {
         let mut needs = vec![PolicyNeed::Target(self.to().kind())];
         if let ReplayTo::Queue(queue) = self.to()
             && pipeline.spec.why_unlisted_target(&self.to()).is_some()
@@ -32,14 +32,14 @@ impl DlqReplaySpec {
     }
 
     /// Whether another user must approve the replay, however few messages it moves.
-    pub(crate) fn always_needs_approval(&self, policy: Option<&ReplayPolicy>) -> bool {
+    pub fn always_needs_approval(&self, policy: Option<&ReplayPolicy>) -> bool {
         matches!(self.to(), ReplayTo::Discard {})
             || (self.edit().is_some() && policy.is_some_and(ReplayPolicy::edits_need_approval))
     }
 }
 
 impl Selection {
-    pub(crate) fn reads_bodies(&self) -> bool {
+    pub fn reads_bodies(&self) -> bool {
         let expression = self.expression.as_ref().and_then(|source| Expression::new(source, true).ok());
         expression.is_some_and(|expression| expression.variables().body)
     }

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DlqReplaySpec, ReplayTo};
-use crate::resources::{ConsumerRelease, ConsumerStatus, Duration, RetryPipeline};
+use crate::{ConsumerRelease, ConsumerStatus, Duration, RetryPipeline};
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
 
@@ -21,12 +21,12 @@ pub struct AfterRelease {
 }
 
 impl AfterRelease {
-    pub(crate) fn time_limit(&self) -> Duration {
+    pub fn time_limit(&self) -> Duration {
         self.timeout.unwrap_or(DEFAULT_TIMEOUT)
     }
 
     /// Why it is not certain that every consumer has the release. Without a pod, only a message can start one.
-    pub(crate) fn why_missing(&self, pipeline: &RetryPipeline) -> Option<String> {
+    pub fn why_missing(&self, pipeline: &RetryPipeline) -> Option<String> {
         let Some(consumers) = pipeline.consumer_status() else {
             return Some("the operator has not seen the consumer's pods yet".to_owned());
         };
@@ -65,7 +65,7 @@ impl DlqReplaySpec {
     }
 
     /// Why the replay must move nothing while a rollout is in progress.
-    pub(crate) fn wait_for_rollout(&self, pipeline: &RetryPipeline) -> Option<String> {
+    pub fn wait_for_rollout(&self, pipeline: &RetryPipeline) -> Option<String> {
         let consumers = pipeline
             .consumer_status()
             .filter(|status| status.delays_replays && self.reaches_consumer_pods(pipeline))?;
@@ -77,7 +77,7 @@ impl DlqReplaySpec {
     }
 
     /// Why a running replay must pause for its consumers.
-    pub(crate) fn wait_for_consumers(&self, pipeline: &RetryPipeline) -> Option<String> {
+    pub fn wait_for_consumers(&self, pipeline: &RetryPipeline) -> Option<String> {
         let for_fix =
             self.after_release.as_ref().zip(pipeline.consumer_status()).and_then(|(wanted, consumers)| {
                 Some(format!(

@@ -8,27 +8,28 @@ mod places;
 mod topics;
 
 use kube::ResourceExt;
-use redrive_replay::dead_letter::compatibility::CompatibilityRules;
-use redrive_replay::dead_letter::pipeline_queues::{OWN_HEADERS, PipelineQueues};
-use redrive_replay::dead_letter::rewrite;
-use redrive_replay::framework::{FrameworkTable, is_retry_state_header};
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::header_types::HeaderTypes;
+use redrive_dead_letter::compatibility::CompatibilityRules;
+use redrive_dead_letter::framework::{FrameworkTable, is_retry_state_header};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::header_types::HeaderTypes;
+use redrive_dead_letter::pipeline_queues::{OWN_HEADERS, PipelineQueues};
+use redrive_dead_letter::rewriting::{FailureHandling, IdempotencyHeader, Rewriting};
+use redrive_dead_letter::words::BrokerWords;
+use redrive_dead_letter::{cause, rewrite};
 use redrive_replay::plan::preflight::RequestedRun;
 use redrive_replay::plan::settings::{RunSettings, without_error_texts};
 use redrive_replay::selection::schedule::{RecoverySchedule, RecoveryScope};
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings as replay;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
-use redrive_replay::words::BrokerWords;
-use redrive_replay::{cause, settings as replay};
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
 
 use self::places::ReplayPlaces;
 use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
-use crate::resources::conditions::MAX_MESSAGE;
-use crate::resources::{Duration, MissingSettings, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
+use crate::conditions::MAX_MESSAGE;
+use crate::{Duration, MissingSettings, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
 
 /// The default of `select.scanLimit`.
 const DEFAULT_SCAN: i64 = 1_000_000;
@@ -66,7 +67,7 @@ pub enum InvalidRun {
 
 impl InvalidRun {
     /// Shortens the problems instead of the command, which would be useless without its end.
-    pub(crate) fn to_condition_message(&self) -> String {
+    pub fn to_condition_message(&self) -> String {
         let message = self.to_string();
         match self {
             Self::Forbidden { missing, .. } if message.len() > MAX_MESSAGE => {
@@ -84,13 +85,13 @@ fn joined(problems: &[Problem]) -> String {
 }
 
 impl DlqReplay {
-    pub(crate) fn to_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
+    pub fn to_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let spec = self.spec.within_max_rate(&pipeline.spec.replay_policy.clone().unwrap_or_default());
         Self { metadata: self.metadata.clone(), spec, status: None }.to_uncapped_settings(pipeline)
     }
 
     /// As [`Self::to_settings`], but a rate above the pipeline's limit is a problem.
-    pub(crate) fn to_uncapped_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
+    pub fn to_uncapped_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let spec = &self.spec.routed(&pipeline.spec);
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
         let with_patch = |problems| match pipeline.missing_settings(&spec.policy_needs(pipeline)) {
@@ -118,7 +119,7 @@ impl DlqReplay {
 }
 
 impl ReplayOperation {
-    pub(crate) fn of(run: &RunSettings) -> Self {
+    pub fn of(run: &RunSettings) -> Self {
         match run.target {
             replay::ReplayTarget::Discard => Self::Discard,
             _ if run.compatibility.only_stores => Self::SetAside,
@@ -130,7 +131,7 @@ impl ReplayOperation {
 impl DlqReplaySpec {
     /// The settings for a pipeline and its policy, without the vhost. `listed` are the queues of dead letters in its
     /// status. Returns all problems of the spec, each with what to write instead.
-    pub(crate) fn to_pipeline_settings(
+    pub fn to_pipeline_settings(
         &self,
         name: RunName<'_>,
         pipeline: &Pipeline,
@@ -146,7 +147,7 @@ impl DlqReplaySpec {
 
     /// The settings for the messages of `work_queue` in a queue without a pipeline, without the vhost. The worker keeps
     /// no originals, because the caller archives them.
-    pub(crate) fn to_direct_settings(
+    pub fn to_direct_settings(
         &self,
         name: RunName<'_>,
         queue: &str,
@@ -234,7 +235,7 @@ impl DlqReplaySpec {
 
     /// The immutable fields of this spec, in canonical form: everything except suspend, cancel, pace, guard and
     /// approval.
-    pub(crate) fn immutable(&self) -> String {
+    pub fn immutable(&self) -> String {
         let immutable =
             Self { suspend: false, cancel: false, pace: None, guard: None, approval: None, ..self.clone() };
         // Earlier versions don't know the account, and have to compute the same hashes after a rollback.
@@ -262,21 +263,16 @@ impl DlqReplaySpec {
         }
     }
 
-    fn rewriting(
-        &self,
-        name: RunName<'_>,
-        places: &ReplayPlaces,
-        problems: &mut Vec<Problem>,
-    ) -> replay::Rewriting {
+    fn rewriting(&self, name: RunName<'_>, places: &ReplayPlaces, problems: &mut Vec<Problem>) -> Rewriting {
         let replays = self.max_replays_per_message.unwrap_or(DEFAULT_REPLAYS);
         let max_replays = numbers::within(problems, "maxReplaysPerMessage", replays, 1, 100);
-        replay::Rewriting {
+        Rewriting {
             request: format!("{}/{}", name.namespace, name.name),
             work_queue: places.work_queue.clone(),
             run: name.uid.to_owned(),
             on_failure: match self.on_failure.unwrap_or_default() {
-                OnFailure::DeadLetter => replay::FailureHandling::DeadLetter,
-                OnFailure::Retry => replay::FailureHandling::Retry,
+                OnFailure::DeadLetter => FailureHandling::DeadLetter,
+                OnFailure::Retry => FailureHandling::Retry,
             },
             keep_expiration: self.expiration.unwrap_or_default() == Expiration::Keep,
             idempotency: self.idempotency(problems),
@@ -285,7 +281,7 @@ impl DlqReplaySpec {
         }
     }
 
-    fn idempotency(&self, problems: &mut Vec<Problem>) -> Option<replay::IdempotencyHeader> {
+    fn idempotency(&self, problems: &mut Vec<Problem>) -> Option<IdempotencyHeader> {
         let idempotency = self.idempotency.as_ref()?;
         let header = &idempotency.header;
         let is_taken = header.starts_with(OWN_HEADERS)
@@ -298,18 +294,18 @@ impl DlqReplaySpec {
             );
             add(problems, "idempotency.header", message);
         }
-        Some(replay::IdempotencyHeader { header: header.clone(), generate: idempotency.generate })
+        Some(IdempotencyHeader { header: header.clone(), generate: idempotency.generate })
     }
 
     /// How long the replay may take from its first message.
     #[must_use]
-    pub(crate) fn time_limit(&self) -> std::time::Duration {
+    pub fn time_limit(&self) -> std::time::Duration {
         self.deadline.unwrap_or(DEFAULT_DEADLINE).to_std()
     }
 
     /// How many messages the replay reads at most.
     #[must_use]
-    pub(crate) fn scan_limit(&self) -> i64 {
+    pub fn scan_limit(&self) -> i64 {
         self.select.as_ref().and_then(|select| select.scan_limit).unwrap_or(DEFAULT_SCAN)
     }
 
@@ -339,7 +335,7 @@ impl DlqReplaySpec {
 
 impl Selection {
     /// The criteria for the queues of a pipeline. Adds their errors to `problems`.
-    pub(crate) fn to_criteria(
+    pub fn to_criteria(
         &self,
         queues: PipelineQueues,
         allow_body: bool,

@@ -5,8 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DlqReplay, ReplayProgress};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::is_false;
+use crate::conditions::ReplayReason;
+use crate::is_false;
 
 /// The fields of `status.progress` that show the stage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -38,7 +38,7 @@ enum ProgressState {
 
 impl StageFields {
     /// The fields of a replay that has ended in this stage. Only the state remains.
-    pub(crate) fn after_end(stage: ReplayStage) -> Self {
+    pub fn after_end(stage: ReplayStage) -> Self {
         Self { state: Self::from(stage).state, ..Self::default() }
     }
 }
@@ -77,7 +77,7 @@ impl ReplayProgress {
     }
 
     /// The phase that users see for the stage.
-    pub(crate) fn phase(&self) -> ReplayReason {
+    pub fn phase(&self) -> ReplayReason {
         match self.stage_fields.state {
             None | Some(ProgressState::Running) => ReplayReason::Running,
             Some(ProgressState::Canary) => ReplayReason::Canary,
@@ -88,12 +88,12 @@ impl ReplayProgress {
 
 impl DlqReplay {
     /// `None` until a worker has reported.
-    pub(crate) fn stage(&self) -> Option<ReplayStage> {
+    pub fn stage(&self) -> Option<ReplayStage> {
         self.progress().map(ReplayProgress::stage)
     }
 
     /// Whether the replay has made its last move, and only waits for the consumers' results.
-    pub(crate) fn awaits_results(&self) -> bool {
+    pub fn awaits_results(&self) -> bool {
         self.summary().is_none() && self.stage() == Some(ReplayStage::AwaitingResults)
     }
 }

@@ -1,6 +1,6 @@
 //! Why planned messages are still in their queue.
 
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ pub enum StayReason {
 
 impl StayReason {
     /// As in "3 stayed (above the limit)".
-    pub(crate) fn explanation(self, words: BrokerWords) -> String {
+    pub fn explanation(self, words: BrokerWords) -> String {
         match self {
             Self::AboveLimit => "above the limit".to_owned(),
             Self::TooManyReplays => "replayed too often".to_owned(),

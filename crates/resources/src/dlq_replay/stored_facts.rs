@@ -1,15 +1,15 @@
 //! The facts of a plan that its worker relies on. The findings describe them for users.
 
+use redrive_dead_letter::time::millis;
 use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::nats::target::DeliveredSubject;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::time::millis;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::plan::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
-use crate::resources::conditions::cut;
-use crate::resources::{Duration, is_false};
+use crate::conditions::cut;
+use crate::{Duration, is_false};
 
 /// The longest subject in a status, in bytes.
 const MAX_SUBJECT: usize = 1_024;
@@ -58,7 +58,7 @@ pub struct StoredRoutes {
 
 impl StoredRoutes {
     /// `None` if a status has no room for them. A run would take each omitted queue for a change.
-    pub(crate) fn new(routes: PlannedRoutes) -> Option<Self> {
+    pub fn new(routes: PlannedRoutes) -> Option<Self> {
         let PlannedRoutes { targets, without_route, without_returns, is_incomplete, takes_alternate } =
             routes;
         let stored = Self {
@@ -74,7 +74,7 @@ impl StoredRoutes {
     }
 
     /// `targets` are the `routes` of the plan.
-    pub(crate) fn into_planned(self, targets: Vec<String>) -> PlannedRoutes {
+    pub fn into_planned(self, targets: Vec<String>) -> PlannedRoutes {
         PlannedRoutes {
             targets,
             without_route: self.without_route.into_iter().collect(),
@@ -98,7 +98,7 @@ pub struct StoredOriginals {
 
 impl StoredOriginals {
     /// `None` if the run keeps no originals in a queue.
-    pub(crate) fn of(run: &RunSettings) -> Option<Self> {
+    pub fn of(run: &RunSettings) -> Option<Self> {
         let retention = run.edit.as_ref()?.retention;
         Some(Self {
             queue: run.originals_queue()?.clone(),

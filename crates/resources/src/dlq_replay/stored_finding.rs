@@ -5,7 +5,7 @@ use redrive_topology::finding_code::FindingCode;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-use crate::resources::conditions::cut;
+use crate::conditions::cut;
 
 /// The longest message of a finding, in bytes.
 pub(super) const MAX_FINDING: usize = 1_024;

@@ -37,7 +37,7 @@ const MAX_USER_BYTES: usize = 320;
     doc = "The finished replays of one pipeline. The operator writes it, and it outlasts the replays and the pipeline."
 )]
 #[schemars(transform = schema::spec)]
-pub(crate) struct ReplayHistorySpec {
+pub struct ReplayHistorySpec {
     /// The last 100 replays, the oldest first. Within 1 MiB, also the last 100 in which users have moved messages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 200), extend("x-kubernetes-list-type" = "atomic"))]
@@ -47,7 +47,7 @@ pub(crate) struct ReplayHistorySpec {
 /// One replay. That of a user is also recorded when it starts, because its finalizer can be removed before it ends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct FinishedReplay {
+pub struct FinishedReplay {
     /// The name of the DlqReplay.
     #[schemars(length(max = 63))]
     pub name: String,
@@ -123,7 +123,7 @@ pub(crate) struct FinishedReplay {
 
 impl FinishedReplay {
     /// `None` for a dry run, and for a replay that has not ended.
-    pub(crate) fn of(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Option<Self> {
+    pub fn of(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Option<Self> {
         let summary = replay.summary().filter(|_| !replay.spec.dry_run)?;
         Some(Self {
             finished: Some(summary.finished.clone()),
@@ -140,7 +140,7 @@ impl FinishedReplay {
     }
 
     /// The request alone, without a result.
-    pub(crate) fn at_start(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Self {
+    pub fn at_start(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Self {
         let spec = &replay.spec;
         let user = |name: &String| fit(name, MAX_USER_BYTES);
         let policy = pipeline.and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
@@ -172,12 +172,12 @@ impl FinishedReplay {
     }
 
     /// The messages that have left their queue, or may have.
-    pub(crate) fn removed(&self) -> i64 {
+    pub fn removed(&self) -> i64 {
         self.moved.or(self.selected).unwrap_or_default() + self.uncounted.unwrap_or_default()
     }
 
     /// The last time that is recorded.
-    pub(crate) fn time(&self) -> Timestamp {
+    pub fn time(&self) -> Timestamp {
         self.finished.as_ref().unwrap_or(&self.created).0
     }
 
@@ -189,12 +189,12 @@ impl FinishedReplay {
 
 impl ReplayHistorySpec {
     /// Whether it may have dropped replays.
-    pub(crate) fn is_full(&self) -> bool {
+    pub fn is_full(&self) -> bool {
         self.replays.len() >= KEPT_REPLAYS
     }
 
     /// Adds a replay or its end, and drops the oldest replays. Returns whether the history has changed.
-    pub(crate) fn add(&mut self, replay: FinishedReplay) -> bool {
+    pub fn add(&mut self, replay: FinishedReplay) -> bool {
         let is_same = |known: &FinishedReplay| known.uid == replay.uid;
         if self.replays.iter().any(|known| is_same(known) && (known.finished.is_some() || *known == replay)) {
             return false;

@@ -8,7 +8,7 @@ use regex::{Captures, Regex};
 use serde_json::{Value, json};
 
 use super::stored_size;
-use crate::resources::Selection;
+use crate::Selection;
 
 const HIDDEN: &str = "…";
 /// The maximum size of a selection as JSON.

@@ -1,7 +1,7 @@
 //! The broker of a pipeline, and the queues that the pipeline uses on a broker without a topology.
 
-use redrive_replay::capabilities::Capabilities;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_topology::rights::UsedName;
 use redrive_topology::validate::Problem;
 use schemars::JsonSchema;
@@ -12,7 +12,7 @@ use super::super::conditions::PipelineCondition;
 use super::super::schema;
 use super::sqs_rules::is_target_name;
 use super::{ClusterRef, KafkaBroker, NatsBroker, RetryPipelineSpec, SecretRef, SqsBroker};
-use crate::resources::conditions::PipelineReason;
+use crate::conditions::PipelineReason;
 
 /// How to find the broker and how to log in.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
@@ -38,7 +38,7 @@ pub enum Broker {
 
 impl Broker {
     /// As `status.effective` shows it, for a pipeline in `namespace`.
-    pub(crate) fn describe(&self, namespace: &str) -> String {
+    pub fn describe(&self, namespace: &str) -> String {
         match self {
             Self::ClusterRef(cluster) => {
                 format!("cluster {}/{}", cluster.namespace.as_deref().unwrap_or(namespace), cluster.name)
@@ -51,14 +51,14 @@ impl Broker {
     }
 
     /// The namespace that a reference names. A Secret is always in the pipeline's own.
-    pub(crate) fn cluster_namespace(&self) -> Option<&str> {
+    pub fn cluster_namespace(&self) -> Option<&str> {
         match self {
             Self::ClusterRef(cluster) => cluster.namespace.as_deref(),
             Self::SecretRef(_) | Self::Kafka(_) | Self::Sqs(_) | Self::Nats(_) => None,
         }
     }
 
-    pub(crate) fn replay_topic(&self) -> Option<&String> {
+    pub fn replay_topic(&self) -> Option<&String> {
         self.kafka()?.replay_topic.as_ref()
     }
 
@@ -75,7 +75,7 @@ impl Broker {
     }
 
     /// The application's stream, whose other consumers a replay can reach.
-    pub(crate) fn stream(&self) -> Option<&str> {
+    pub fn stream(&self) -> Option<&str> {
         Some(&self.nats()?.stream)
     }
 
@@ -100,21 +100,21 @@ impl Broker {
         }
     }
 
-    pub(crate) fn kafka(&self) -> Option<&KafkaBroker> {
+    pub fn kafka(&self) -> Option<&KafkaBroker> {
         match self {
             Self::Kafka(kafka) => Some(kafka),
             Self::ClusterRef(_) | Self::SecretRef(_) | Self::Sqs(_) | Self::Nats(_) => None,
         }
     }
 
-    pub(crate) fn sqs(&self) -> Option<&SqsBroker> {
+    pub fn sqs(&self) -> Option<&SqsBroker> {
         match self {
             Self::Sqs(sqs) => Some(sqs),
             Self::ClusterRef(_) | Self::SecretRef(_) | Self::Kafka(_) | Self::Nats(_) => None,
         }
     }
 
-    pub(crate) fn nats(&self) -> Option<&NatsBroker> {
+    pub fn nats(&self) -> Option<&NatsBroker> {
         match self {
             Self::Nats(nats) => Some(nats),
             Self::ClusterRef(_) | Self::SecretRef(_) | Self::Kafka(_) | Self::Sqs(_) => None,
@@ -122,24 +122,24 @@ impl Broker {
     }
 
     /// Whether a pipeline can have a queue for originals, which edits need.
-    pub(crate) fn keeps_originals(&self) -> bool {
+    pub fn keeps_originals(&self) -> bool {
         match self.capabilities().kind {
             BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Sqs => true,
             BrokerKind::Nats => false,
         }
     }
 
-    pub(crate) fn role_arn(&self) -> Option<&str> {
+    pub fn role_arn(&self) -> Option<&str> {
         self.sqs()?.role_arn.as_deref()
     }
 
     /// Whether Redrive can declare retry queues and routes. Pipelines on other brokers are polled.
-    pub(crate) fn has_topology(&self) -> bool {
+    pub fn has_topology(&self) -> bool {
         self.capabilities().has_exchanges
     }
 
     /// The condition for the settings of the dead-letter queue. A pipeline with a topology does not have it.
-    pub(crate) fn health_condition(&self) -> PipelineCondition {
+    pub fn health_condition(&self) -> PipelineCondition {
         match self.capabilities().kind {
             BrokerKind::Kafka => PipelineCondition::DeadLetterTopicHealthy,
             BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {
@@ -148,7 +148,7 @@ impl Broker {
         }
     }
 
-    pub(crate) fn missing_queue_reason(&self) -> PipelineReason {
+    pub fn missing_queue_reason(&self) -> PipelineReason {
         match self.capabilities().kind {
             BrokerKind::Kafka => PipelineReason::TopicNotFound,
             BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => PipelineReason::QueueNotFound,
@@ -156,12 +156,12 @@ impl Broker {
     }
 
     /// The group to which the pipeline's counts and replays are limited.
-    pub(crate) fn consumer_group(&self) -> Option<&str> {
+    pub fn consumer_group(&self) -> Option<&str> {
         self.kafka()?.consumer_group.as_deref()
     }
 
     /// The connection Secret, for any product.
-    pub(crate) fn secret_ref(&self) -> Option<&SecretRef> {
+    pub fn secret_ref(&self) -> Option<&SecretRef> {
         match self {
             Self::SecretRef(secret) => Some(secret),
             Self::Kafka(kafka) => Some(&kafka.secret_ref),
@@ -171,7 +171,7 @@ impl Broker {
         }
     }
 
-    pub(crate) fn capabilities(&self) -> Capabilities {
+    pub fn capabilities(&self) -> Capabilities {
         match self {
             Self::Kafka(_) => Capabilities::KAFKA,
             Self::Sqs(_) => Capabilities::SQS,
@@ -192,12 +192,12 @@ impl RetryPipelineSpec {
     }
 
     /// The violations of the rules for its broker. `written` is this spec as its file has it, without defaults.
-    pub(crate) fn broker_violations(&self, written: &Value) -> Vec<Problem> {
+    pub fn broker_violations(&self, written: &Value) -> Vec<Problem> {
         [self.kafka_violations(written), self.sqs_violations(written), self.nats_violations(written)].concat()
     }
 
     /// Every queue or topic that the pipeline reads, writes or creates. Empty on a broker with a topology.
-    pub(crate) fn used_queues(&self) -> Vec<UsedName> {
+    pub fn used_queues(&self) -> Vec<UsedName> {
         if self.broker.has_topology() {
             return Vec::new();
         }

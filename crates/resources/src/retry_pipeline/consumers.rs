@@ -38,12 +38,12 @@ fn labels(_: &mut SchemaGenerator) -> Schema {
 }
 
 impl ConsumerSelector {
-    pub(crate) fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
+    pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
         self.match_labels.iter().all(|(name, value)| labels.get(name) == Some(value))
     }
 
     /// As `kubectl --selector` takes it.
-    pub(crate) fn to_query(&self) -> String {
+    pub fn to_query(&self) -> String {
         Vec::from_iter(self.match_labels.iter().map(|(name, value)| format!("{name}={value}"))).join(",")
     }
 }
@@ -113,7 +113,7 @@ impl ConsumerRelease {
     }
 
     /// Its images without their paths, except those that the `other` release has too.
-    pub(crate) fn describe(&self, other: Option<&Self>) -> String {
+    pub fn describe(&self, other: Option<&Self>) -> String {
         let is_own = |image: &&String| other.is_none_or(|other| !other.images.contains(image));
         let own = Vec::from_iter(self.images.iter().filter(is_own));
         let named = if own.is_empty() { Vec::from_iter(&self.images) } else { own };
@@ -127,7 +127,7 @@ fn short_name(image: &str) -> &str {
 
 impl ConsumerStatus {
     /// Why the releases are unknown. A selector that has never matched a pod can be misspelt.
-    pub(crate) fn why_unknown(&self) -> Option<String> {
+    pub fn why_unknown(&self) -> Option<String> {
         let unmatched = || {
             format!("no pod has had the labels {}: correct consumerSelector, or start a pod", self.selector)
         };
@@ -135,19 +135,19 @@ impl ConsumerStatus {
     }
 
     /// Until when replays wait for an unfinished rollout.
-    pub(crate) fn end_of_delay(&self) -> Option<Timestamp> {
+    pub fn end_of_delay(&self) -> Option<Timestamp> {
         let rollout = self.rollouts.last().filter(|rollout| rollout.finished.is_none())?;
         rollout.started.as_ref()?.0.checked_add(MAX_REPLAY_DELAY).ok()
     }
 
     /// The images that the rollout at this index has changed.
-    pub(crate) fn describe_rollout(&self, index: usize) -> String {
+    pub fn describe_rollout(&self, index: usize) -> String {
         let before = index.checked_sub(1).map(|before| &self.rollouts[before].release);
         self.rollouts[index].release.describe(before)
     }
 
     /// When each release began to run, with its name. The oldest first.
-    pub(crate) fn release_times(&self) -> Vec<(Timestamp, String)> {
+    pub fn release_times(&self) -> Vec<(Timestamp, String)> {
         let times = self.rollouts.iter().enumerate();
         times
             .filter_map(|(index, one)| Some((one.running.as_ref()?.0, self.describe_rollout(index))))
@@ -157,24 +157,24 @@ impl ConsumerStatus {
 
 impl RetryPipeline {
     /// `None` without a selector, and until the operator has reported on the current one.
-    pub(crate) fn consumer_status(&self) -> Option<&ConsumerStatus> {
+    pub fn consumer_status(&self) -> Option<&ConsumerStatus> {
         let selector = self.spec.consumer_selector.as_ref()?.to_query();
         self.status.as_ref()?.consumers.as_ref().filter(|status| status.selector == selector)
     }
 
     /// When the last rollout ended, unless another one has begun since.
-    pub(crate) fn last_rollout_end(&self) -> Option<&Time> {
+    pub fn last_rollout_end(&self) -> Option<&Time> {
         self.consumer_status()?.rollouts.last()?.finished.as_ref()
     }
 
     /// The last release that began to run within an hour before this time, with its name.
-    pub(crate) fn release_before(&self, time: Timestamp) -> Option<(Timestamp, String)> {
+    pub fn release_before(&self, time: Timestamp) -> Option<(Timestamp, String)> {
         let last = self.consumer_status()?.release_times().into_iter().rfind(|(began, _)| *began <= time);
         last.filter(|(began, _)| time.duration_since(*began) <= MAX_RELEASE_DISTANCE)
     }
 
     /// Follows "first seen", as in "40 s after orders:2.4.0 began to run". It states a time, and not a cause.
-    pub(crate) fn describe_release_before(&self, first_seen: Option<Timestamp>) -> Option<String> {
+    pub fn describe_release_before(&self, first_seen: Option<Timestamp>) -> Option<String> {
         let (began, name) = self.release_before(first_seen?)?;
         let distance = match first_seen?.duration_since(began).as_secs() {
             seconds @ ..120 => format!("{seconds} s"),
@@ -184,7 +184,7 @@ impl RetryPipeline {
     }
 
     /// The command that prints what the consumer's pods have logged since a failure.
-    pub(crate) fn logs_command(&self, failed: Option<Timestamp>) -> Option<String> {
+    pub fn logs_command(&self, failed: Option<Timestamp>) -> Option<String> {
         let selector = self.spec.consumer_selector.as_ref()?.to_query();
         if self.consumer_status().is_some_and(|status| status.unknown.is_none() && status.rollouts.is_empty())
         {

@@ -3,16 +3,16 @@
 //!
 //! The rules are generated from a list of the fields that apply, so a new field is refused until it is listed.
 
-use redrive_replay::capabilities::Capabilities;
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::validate::Problem;
 use schemars::Schema;
 use serde_json::Value;
 
 use super::super::schema;
 use super::{RetryPipelineSpec, TargetKind};
-use crate::resources::rules::KEEP_ORIGINALS_NEEDS_QUEUE;
+use crate::rules::KEEP_ORIGINALS_NEEDS_QUEUE;
 
 /// The fields that apply, by their parent. A field that is no parent here applies with all its members.
 const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
@@ -209,7 +209,7 @@ pub(super) fn problem(field: &str, message: &str) -> Problem {
 
 impl RetryPipelineSpec {
     /// Whether the pipeline's broker has this kind of target.
-    pub(crate) fn broker_has_target(&self, target: TargetKind) -> bool {
+    pub fn broker_has_target(&self, target: TargetKind) -> bool {
         self.broker.has_topology() || targets(self.broker.capabilities()).contains(&target)
     }
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::edit::is_managed_header;
-use redrive_replay::framework::{FrameworkColumn, FrameworkTable};
+use redrive_dead_letter::edit::is_managed_header;
+use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -68,13 +68,13 @@ impl FrameworkHeaders {
         ]
     }
 
-    pub(crate) fn to_table(&self) -> FrameworkTable {
+    pub fn to_table(&self) -> FrameworkTable {
         let named = self.columns().into_iter().filter_map(|(column, header)| Some((column, header?.clone())));
         FrameworkTable::with_row(named.collect())
     }
 
     /// Repeats the rules of the CRD for files. Each violation has its path below `spec`.
-    pub(crate) fn violations(&self) -> Vec<(String, &'static str)> {
+    pub fn violations(&self) -> Vec<(String, &'static str)> {
         let mut found = Vec::new();
         let mut named = BTreeSet::new();
         for (column, header) in self.columns() {

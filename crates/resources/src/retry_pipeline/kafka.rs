@@ -10,7 +10,6 @@ use super::{RetryPipelineSpec, SecretRef};
 /// A Kafka cluster, and how the application uses it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct KafkaBroker {
     /// A Secret in the same namespace with the addresses of the brokers and of any schema registry. Its keys
     /// credentialsSecret and caSecret can name the Secrets of a KafkaUser and of the cluster's CA.
@@ -38,7 +37,6 @@ pub struct KafkaBroker {
 /// The ledger that a pipeline has used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RecordedLedger {
     /// The topic's name.
     #[schemars(length(max = 255))]
@@ -51,7 +49,7 @@ pub struct RecordedLedger {
 
 impl RetryPipelineSpec {
     /// The name of the ledger, if the broker needs one.
-    pub(crate) fn ledger_topic(&self) -> Option<String> {
+    pub fn ledger_topic(&self) -> Option<String> {
         let named = self.broker.kafka()?.ledger_topic.clone();
         Some(named.unwrap_or_else(|| self.dead_letter_name() + LEDGER_SUFFIX))
     }

@@ -1,6 +1,6 @@
 //! What a pipeline on Kafka may contain, as CEL rules for the API server and as checks for files.
 
-use redrive_replay::capabilities::Capabilities;
+use redrive_dead_letter::capabilities::Capabilities;
 use redrive_topology::names;
 use redrive_topology::validate::Problem;
 use schemars::Schema;

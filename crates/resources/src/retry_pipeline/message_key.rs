@@ -19,14 +19,14 @@ pub enum MessageKey {
 }
 
 impl MessageKey {
-    pub(crate) fn to_location(&self) -> KeyLocation {
+    pub fn to_location(&self) -> KeyLocation {
         match self {
             Self::Body(pointer) => KeyLocation::Body(pointer.clone()),
             Self::Header(name) => KeyLocation::Header(name.clone()),
         }
     }
 
-    pub(crate) fn field(&self) -> &'static str {
+    pub fn field(&self) -> &'static str {
         match self {
             Self::Body(_) => "spec.messageKey.body",
             Self::Header(_) => "spec.messageKey.header",
@@ -36,7 +36,7 @@ impl MessageKey {
 
 impl RetryPipelineSpec {
     /// The key, if `auditHeaders` lists its header or its pointer.
-    pub(crate) fn listed_key(&self) -> Option<&MessageKey> {
+    pub fn listed_key(&self) -> Option<&MessageKey> {
         let listed = &self.replay_policy.as_ref()?.audit_headers;
         self.message_key
             .as_ref()
@@ -44,7 +44,7 @@ impl RetryPipelineSpec {
     }
 
     /// The key that audit records have. A policy that hides bodies also hides a key in them.
-    pub(crate) fn audited_key(&self) -> Option<KeyLocation> {
+    pub fn audited_key(&self) -> Option<KeyLocation> {
         let allows_body = self.replay_policy.as_ref()?.allow_body;
         let is_allowed = |key: &&MessageKey| allows_body || matches!(key, MessageKey::Header(_));
         self.listed_key().filter(is_allowed).map(MessageKey::to_location)

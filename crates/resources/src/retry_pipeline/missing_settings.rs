@@ -10,7 +10,7 @@ use redrive_topology::read_safety::UNREADABLE_WARNING;
 use serde_json::{Value, json};
 
 use super::{ALL_HEADERS, ReplayPolicy, ReplayPreset, RetryPipeline, RetryPipelineSpec, TargetKind};
-use crate::resources::conditions::PipelineCondition;
+use crate::conditions::PipelineCondition;
 
 /// Something that a job needs from its pipeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub enum PolicyNeed {
 
 impl PolicyNeed {
     /// The key for a search of the form `NAME=VALUE`.
-    pub(crate) fn key_for(search: &TextSearch) -> Option<Self> {
+    pub fn key_for(search: &TextSearch) -> Option<Self> {
         let name =
             search.text().split_once('=').filter(|(_, value)| !value.trim_matches('=').is_empty())?.0.trim();
         let pointer = format!("/{}", name.trim_start_matches('/'));
@@ -65,7 +65,7 @@ pub struct MissingSettings {
 
 impl RetryPipeline {
     /// The smallest change that meets all needs, or `None` if the pipeline meets them.
-    pub(crate) fn missing_settings(&self, needs: &[PolicyNeed]) -> Option<MissingSettings> {
+    pub fn missing_settings(&self, needs: &[PolicyNeed]) -> Option<MissingSettings> {
         let spec = spec_patch(&self.spec, needs);
         (!spec.is_null()).then(|| MissingSettings {
             pipeline: self.name_any(),
@@ -91,26 +91,26 @@ impl RetryPipeline {
         ON_CALL_JOBS.into_iter().filter(move |(_, needs)| can_edit || !needs.contains(&PolicyNeed::Edit))
     }
 
-    pub(crate) fn forbidden_on_call_jobs(&self) -> Vec<&'static str> {
+    pub fn forbidden_on_call_jobs(&self) -> Vec<&'static str> {
         let forbidden =
             self.possible_on_call_jobs().filter(|(_, needs)| self.missing_settings(needs).is_some());
         forbidden.map(|(job, _)| job).collect()
     }
 
     /// Leaves out the jobs whose target the broker lacks.
-    pub(crate) fn allowed_on_call_jobs(&self) -> Vec<&'static str> {
+    pub fn allowed_on_call_jobs(&self) -> Vec<&'static str> {
         let is_absent = |need: &PolicyNeed| matches!(need, PolicyNeed::Target(kind) if !self.spec.broker_has_target(*kind));
         let jobs = self.possible_on_call_jobs().filter(|(_, needs)| !needs.iter().any(is_absent));
         jobs.filter(|(_, needs)| self.missing_settings(needs).is_none()).map(|(job, _)| job).collect()
     }
 
     /// The jobs that need an approval with the preset.
-    pub(crate) fn approved_on_call_jobs(&self) -> &'static str {
+    pub fn approved_on_call_jobs(&self) -> &'static str {
         if self.spec.broker.keeps_originals() { "edit and discard" } else { "discard" }
     }
 
     /// The change that allows all everyday jobs.
-    pub(crate) fn missing_on_call_settings(&self) -> Option<MissingSettings> {
+    pub fn missing_on_call_settings(&self) -> Option<MissingSettings> {
         let needs = Vec::from_iter(self.possible_on_call_jobs().flat_map(|(_, needs)| needs).cloned());
         let mut missing = self.missing_settings(&needs)?;
         // A written policy can have fields that would override the preset, so its patch keeps the single fields.
@@ -213,26 +213,26 @@ fn extended_headers(policy: &ReplayPolicy, needs: &[PolicyNeed]) -> Option<Vec<S
 
 impl MissingSettings {
     /// The command, without the flags that choose cluster and namespace.
-    pub(crate) fn command(&self) -> String {
+    pub fn command(&self) -> String {
         let patch = shell_word(&self.patch.to_string());
         format!("kubectl patch retrypipeline {} --type merge -p {patch}", shell_word(&self.pipeline))
     }
 
-    pub(crate) fn command_in_namespace(&self) -> String {
+    pub fn command_in_namespace(&self) -> String {
         format!("{} -n {}", self.command(), shell_word(&self.namespace))
     }
 
     /// A queue that the patch names, and that the user has to declare.
-    pub(crate) fn queue_to_declare(&self) -> Option<&str> {
+    pub fn queue_to_declare(&self) -> Option<&str> {
         self.patch["spec"]["replayPolicy"]["originalsQueue"].as_str()
     }
 
-    pub(crate) fn approval_note(&self) -> Option<&'static str> {
+    pub fn approval_note(&self) -> Option<&'static str> {
         self.allows_unapproved_edits.then_some("With this patch, edits need no more approval than other replays; preset OnCall requires one for each edit.")
     }
 
     /// The text without the obstacle.
-    pub(crate) fn describe_patch(&self) -> String {
+    pub fn describe_patch(&self) -> String {
         let queue = self
             .queue_to_declare()
             .map(|queue| format!("Declare the durable queue {queue:?} for the originals. "));

@@ -39,7 +39,7 @@ pub use nats::{CollectorStatus, NatsBroker};
 pub use preset::ReplayPreset;
 pub use recent_errors::{RecentCause, RecentErrors};
 pub use recovery::*;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::framework::FrameworkTable;
 use redrive_topology::read_safety::ReaderOptions;
 pub use replay_policy::*;
 pub use retry::*;
@@ -180,14 +180,14 @@ pub struct RetryPipelineSpec {
 }
 
 impl RetryPipeline {
-    pub(crate) fn frameworks(&self) -> FrameworkTable {
+    pub fn frameworks(&self) -> FrameworkTable {
         let payload = self.metadata.annotations.as_ref().and_then(|all| all.get(super::annotations::PAYLOAD));
         let table = self.spec.framework_headers.as_ref().map(FrameworkHeaders::to_table).unwrap_or_default();
         table.with_payload(payload.map(String::as_str))
     }
 
     /// The status, once the operator has reported. Until then, the status is the default of the CRD.
-    pub(crate) fn reported_status(&self) -> Option<&RetryPipelineStatus> {
+    pub fn reported_status(&self) -> Option<&RetryPipelineStatus> {
         self.status.as_ref().filter(|status| !status.conditions.is_empty())
     }
 
@@ -203,7 +203,7 @@ impl RetryPipeline {
     }
 
     /// What consumers do wrong, if their messages fail without reaching a retry queue or the DLQ.
-    pub(crate) fn failure_loop(&self) -> Option<&'static str> {
+    pub fn failure_loop(&self) -> Option<&'static str> {
         let mut conditions = self.status.iter().flat_map(|status| &status.conditions);
         let health =
             conditions.find(|condition| condition.type_ == PipelineCondition::ConsumersHealthy.as_str())?;
@@ -215,7 +215,7 @@ impl RetryPipeline {
     }
 
     /// The collector's streams, as the status records them.
-    pub(crate) fn declared_streams(&self) -> &[String] {
+    pub fn declared_streams(&self) -> &[String] {
         let collector = self.status.as_ref().and_then(|status| status.collector.as_ref());
         collector.map_or(&[], |collector| &collector.streams)
     }
@@ -228,7 +228,7 @@ impl RetryPipeline {
 
     /// Whether the circuit breaker requires rejected messages to skip the retry queues.
     #[must_use]
-    pub(crate) fn should_pause_retries(&self) -> bool {
+    pub fn should_pause_retries(&self) -> bool {
         let state = self.recovery_status().and_then(|status| Some(status.circuit_breaker.as_ref()?.state));
         self.metadata.deletion_timestamp.is_none()
             && match self.spec.breaker_mode() {
@@ -255,14 +255,14 @@ impl RetryPipeline {
 
 impl RetryPipelineSpec {
     /// The options for a read of its dead letters that a user has requested.
-    pub(crate) fn reader_options(&self) -> ReaderOptions {
+    pub fn reader_options(&self) -> ReaderOptions {
         let allows_unknown = self.dead_letter.as_ref().is_some_and(|dlq| dlq.allow_unknown_settings);
         ReaderOptions { allows_unknown, is_periodic: false }
     }
 
     /// The connection that replays and inspections use.
     #[must_use]
-    pub(crate) fn broker_for_replays(&self) -> Broker {
+    pub fn broker_for_replays(&self) -> Broker {
         let own = self.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
         match (own, &self.broker) {
             (None, broker) => broker.clone(),
@@ -279,7 +279,7 @@ impl RetryPipelineSpec {
 
     /// The mode of the circuit breaker, if there is one.
     #[must_use]
-    pub(crate) fn breaker_mode(&self) -> Option<BreakerMode> {
+    pub fn breaker_mode(&self) -> Option<BreakerMode> {
         Some(self.recovery.as_ref()?.circuit_breaker.as_ref()?.mode.unwrap_or_default())
     }
 
@@ -289,24 +289,24 @@ impl RetryPipelineSpec {
     }
 
     /// What Redrive does if others change the pipeline's objects.
-    pub(crate) fn drift_policy(&self) -> DriftPolicy {
+    pub fn drift_policy(&self) -> DriftPolicy {
         self.drift_policy.unwrap_or_default()
     }
 
     /// What happens on the broker when the resource is deleted.
-    pub(crate) fn deletion_policy(&self) -> DeletionPolicy {
+    pub fn deletion_policy(&self) -> DeletionPolicy {
         self.deletion_policy.unwrap_or_default()
     }
 
     /// How failed messages are retried.
-    pub(crate) fn mode(&self) -> RetryMode {
+    pub fn mode(&self) -> RetryMode {
         let retry = self.retry.as_ref();
         let default = if self.declares_routing() { RetryMode::Broker } else { RetryMode::None };
         retry.and_then(|retry| retry.mode).unwrap_or(default)
     }
 
     /// Whether Redrive declares the exchanges that lead to the dead-letter queue.
-    pub(crate) fn declares_routing(&self) -> bool {
+    pub fn declares_routing(&self) -> bool {
         self.broker.has_topology() && !self.has_external_dlq()
     }
 
@@ -316,7 +316,7 @@ impl RetryPipelineSpec {
     }
 
     /// The name of the dead-letter queue, with its placeholder filled in.
-    pub(crate) fn dead_letter_name(&self) -> String {
+    pub fn dead_letter_name(&self) -> String {
         self.dead_letter_template().replace("{queue}", &self.source.queue.name)
     }
 

@@ -11,7 +11,6 @@ use super::{RetryPipelineSpec, SecretRef, SourceQueue};
 /// An existing consumer of a JetStream stream.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NatsBroker {
     /// A Secret in the same namespace with the key url. Optional keys: creds, nkey, token, or username and password;
     /// ca.crt, tls.crt and tls.key.
@@ -38,7 +37,7 @@ pub struct NatsBroker {
 }
 
 impl NatsBroker {
-    pub(crate) fn dead_letter_queue(&self) -> String {
+    pub fn dead_letter_queue(&self) -> String {
         format!("{}/{}", self.stream, self.consumer)
     }
 }
@@ -46,7 +45,6 @@ impl NatsBroker {
 /// The collector's streams and counts. A count is absent while it is unknown.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CollectorStatus {
     /// The streams that Redrive has declared.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -105,15 +103,15 @@ impl Serialize for RetryPipelineSpec {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::nats::format::ConsumerName;
+    use redrive_dead_letter::nats::format::ConsumerName;
     use rstest::rstest;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::resources::{DlqReplay, RetryPipeline};
+    use crate::{DlqReplay, RetryPipeline};
 
     fn example() -> Value {
-        serde_yaml::from_str(include_str!("../../../examples/nats.yaml")).unwrap()
+        serde_yaml::from_str(include_str!("../../../../examples/nats.yaml")).unwrap()
     }
 
     fn parse(manifest: &Value) -> RetryPipeline {

@@ -11,7 +11,6 @@ use super::{ALL_HEADERS, DEFAULT_TARGETS, ReplayPolicy, RetryPipelineSpec, Targe
 
 /// A set of defaults for the other fields of a replay policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum ReplayPreset {
     /// Allows search, export, edit and discard.
     OnCall,
@@ -63,18 +62,18 @@ impl Serialize for ReplayPolicy {
 }
 
 impl ReplayPolicy {
-    pub(crate) fn edits_need_approval(&self) -> bool {
+    pub fn edits_need_approval(&self) -> bool {
         self.preset == Some(ReplayPreset::OnCall)
     }
 }
 
 impl RetryPipelineSpec {
-    pub(crate) fn has_parking_lot(&self) -> bool {
+    pub fn has_parking_lot(&self) -> bool {
         self.dead_letter.as_ref().is_some_and(|dlq| dlq.parking_lot) || self.preset_needs_parking_lot()
     }
 
     /// Whether the originals of the preset's edits have no other queue. Admission then refuses `parkingLot: false`.
-    pub(crate) fn preset_needs_parking_lot(&self) -> bool {
+    pub fn preset_needs_parking_lot(&self) -> bool {
         let policy = self.replay_policy.as_ref().filter(|policy| policy.preset.is_some());
         policy.is_some_and(|policy| policy.allow_edit && policy.originals_queue.is_none())
     }

@@ -40,18 +40,18 @@ pub struct RecentCause {
 
 impl RetryPipeline {
     /// The name of the queue of recent errors, if the pipeline has one.
-    pub(crate) fn recent_errors_queue(&self) -> Option<String> {
+    pub fn recent_errors_queue(&self) -> Option<String> {
         self.spec.recent_errors.then(|| recent_errors_queue(&self.spec.source.queue.name))
     }
 
     /// The causes that the status reports for the retrying messages.
-    pub(crate) fn recent_causes(&self) -> &[RecentCause] {
+    pub fn recent_causes(&self) -> &[RecentCause] {
         let reported = self.status.as_ref().and_then(|status| status.recent_errors.as_ref());
         reported.map_or(&[], |errors| &errors.causes)
     }
 
     /// The longest time for which a message waits after a failure.
-    pub(crate) fn longest_delay(&self) -> Option<Duration> {
+    pub fn longest_delay(&self) -> Option<Duration> {
         let tiers = self.to_pipeline().ok()?.tiers;
         let longest = tiers.iter().flat_map(|tier| &tier.shards).map(|shard| shard.ttl).max()?;
         Some(Duration::from_millis(longest.unsigned_abs()))

@@ -51,18 +51,18 @@ pub struct Recovery {
 impl Recovery {
     /// The delays, with their default.
     #[must_use]
-    pub(crate) fn delays(&self) -> Vec<Duration> {
+    pub fn delays(&self) -> Vec<Duration> {
         let default = || DEFAULT_DELAYS.map(|minutes| Duration::from_secs(minutes * 60)).to_vec();
         self.delays.clone().unwrap_or_else(default)
     }
 
-    pub(crate) fn rate(&self) -> Option<i32> {
+    pub fn rate(&self) -> Option<i32> {
         self.pace.as_ref()?.messages_per_second
     }
 
     /// The first delay.
     #[must_use]
-    pub(crate) fn first_delay(&self) -> Duration {
+    pub fn first_delay(&self) -> Duration {
         self.delays().first().copied().unwrap_or_default()
     }
 }
@@ -164,7 +164,7 @@ pub struct RecoveryStatus {
 
 impl RecoveryStatus {
     /// A warning if no operator has updated the status in time.
-    pub(crate) fn staleness(&self, now: jiff::Timestamp) -> Option<String> {
+    pub fn staleness(&self, now: jiff::Timestamp) -> Option<String> {
         let until = self.valid_until.as_ref().filter(|until| until.0 < now)?;
         Some(format!("this status is out of date since {}: check that the operator is running", until.0))
     }
@@ -206,7 +206,7 @@ pub struct RecoveryOverload {
 }
 
 impl RecoveryOverload {
-    pub(crate) fn applies_to(&self, rule: &Recovery) -> bool {
+    pub fn applies_to(&self, rule: &Recovery) -> bool {
         rule.rate() <= self.pace
     }
 }

@@ -29,7 +29,7 @@ const MAX_TRACE_URL: usize = 2_048;
 const INVALID_TRACE_URL: &str = "write an http or https URL with {traceId} after the host, such as https://jaeger.example.com/trace/{traceId}: at most 2048 ASCII characters, without spaces or credentials";
 
 /// Checks a template as the CRD checks `traceUrl`.
-pub(crate) fn check_trace_url(template: &str) -> Result<(), &'static str> {
+pub fn check_trace_url(template: &str) -> Result<(), &'static str> {
     let matches = regex::Regex::new(TRACE_URL_PATTERN).is_ok_and(|pattern| pattern.is_match(template));
     if matches && template.len() <= MAX_TRACE_URL { Ok(()) } else { Err(INVALID_TRACE_URL) }
 }
@@ -145,7 +145,7 @@ pub struct ReplayPolicy {
 
 impl RetryPipelineSpec {
     /// The queue with the originals, other than the parking lot.
-    pub(crate) fn originals_queue(&self) -> Option<String> {
+    pub fn originals_queue(&self) -> Option<String> {
         let policy = self.replay_policy.as_ref()?;
         let is_declared = policy.retention_of_originals().is_some() && self.broker.has_topology();
         policy
@@ -157,19 +157,19 @@ impl RetryPipelineSpec {
 
 impl ReplayPolicy {
     /// Set if the policy keeps originals, and names no queue for them.
-    pub(crate) fn retention_of_originals(&self) -> Option<Duration> {
+    pub fn retention_of_originals(&self) -> Option<Duration> {
         (self.keep_originals && self.originals_queue.is_none())
             .then(|| self.originals_retention.unwrap_or(DEFAULT_RETENTION))
     }
 
     /// The headers that the console and the commands may show, or `None` for all.
-    pub(crate) fn shown_headers(&self) -> Option<Vec<String>> {
+    pub fn shown_headers(&self) -> Option<Vec<String>> {
         let shows_all = self.visible_headers.iter().any(|name| name == ALL_HEADERS);
         (!shows_all).then(|| self.named_headers())
     }
 
     /// The headers that the policy lists by name.
-    pub(crate) fn named_headers(&self) -> Vec<String> {
+    pub fn named_headers(&self) -> Vec<String> {
         let additional = self
             .visible_headers
             .iter()
@@ -179,7 +179,7 @@ impl ReplayPolicy {
 
     /// The policy with its defaults filled in.
     #[must_use]
-    pub(crate) fn resolved(&self) -> EffectiveReplayPolicy {
+    pub fn resolved(&self) -> EffectiveReplayPolicy {
         let default_budget = self.require_approval.then_some(DEFAULT_BUDGET);
         EffectiveReplayPolicy {
             require_approval: self.require_approval,

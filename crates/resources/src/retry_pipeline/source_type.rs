@@ -12,20 +12,20 @@ use super::{ChosenQueueType, Ownership, RetryPipeline, RetryPipelineSpec};
 
 impl RetryPipelineSpec {
     /// The type of the work queue on the broker, if it exists.
-    pub(crate) fn existing_source_type(&self, observed: &Observed) -> Option<ChosenQueueType> {
+    pub fn existing_source_type(&self, observed: &Observed) -> Option<ChosenQueueType> {
         observed.queues.get(&self.source.queue.name).map(|queue| match queue.kind {
             QueueType::Classic => ChosenQueueType::Classic,
             _ => ChosenQueueType::Quorum,
         })
     }
 
-    pub(crate) fn leaves_source_type_to_application(&self) -> bool {
+    pub fn leaves_source_type_to_application(&self) -> bool {
         let queue = &self.source.queue;
         queue.type_.is_none() && queue.group_size.is_none() && self.source.ownership() != Ownership::Managed
     }
 
     /// The spec with this type, if it leaves the type to the application.
-    pub(crate) fn with_source_type(&self, existing: ChosenQueueType) -> Cow<'_, Self> {
+    pub fn with_source_type(&self, existing: ChosenQueueType) -> Cow<'_, Self> {
         let mut spec = Cow::Borrowed(self);
         if self.leaves_source_type_to_application() && existing != self.source.queue.queue_type() {
             spec.to_mut().source.queue.type_ = Some(existing);
@@ -36,13 +36,13 @@ impl RetryPipelineSpec {
 
 impl RetryPipeline {
     /// The type that the operator has found last. It outlasts the queue, and even its broker.
-    pub(crate) fn recorded_source_type(&self) -> ChosenQueueType {
+    pub fn recorded_source_type(&self) -> ChosenQueueType {
         let effective = self.status.as_ref().and_then(|status| status.effective.as_ref());
         effective.map(|effective| effective.source_type).unwrap_or_default()
     }
 
     /// The spec with the type of the work queue that the operator has found.
-    pub(crate) fn resolved_spec(&self) -> Cow<'_, RetryPipelineSpec> {
+    pub fn resolved_spec(&self) -> Cow<'_, RetryPipelineSpec> {
         self.spec.with_source_type(self.recorded_source_type())
     }
 }

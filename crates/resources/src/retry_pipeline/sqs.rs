@@ -8,7 +8,6 @@ use super::SecretRef;
 /// The queues of one AWS account in one region.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct SqsBroker {
     /// The region of the queues, such as eu-west-1. Immutable.
     #[schemars(length(max = 32))]

@@ -177,7 +177,7 @@ pub struct RetryPipelineStatus {
 }
 
 impl RetryPipelineStatus {
-    pub(crate) fn dead_letter_queue(&self) -> Option<&QueueDepth> {
+    pub fn dead_letter_queue(&self) -> Option<&QueueDepth> {
         self.queues.iter().find(|queue| queue.role == QueueRole::DeadLetter)
     }
 }
@@ -385,7 +385,7 @@ pub struct QueueDepth {
 
 impl QueueDepth {
     /// All messages of the queue, or the ready ones in the status of an earlier operator version.
-    pub(crate) fn total(&self) -> i64 {
+    pub fn total(&self) -> i64 {
         self.messages.unwrap_or(self.ready)
     }
 }
@@ -423,7 +423,7 @@ pub struct ReplayRecord {
     pub finished: Time,
     /// Replay, SetAside or Discard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub operation: Option<crate::resources::ReplayOperation>,
+    pub operation: Option<crate::ReplayOperation>,
     /// How many messages it moved, including uncounted ones.
     pub moved: i64,
     /// A hash of its spec.from, unless that is the dead-letter queue.

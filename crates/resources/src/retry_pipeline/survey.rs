@@ -57,7 +57,7 @@ pub struct DeadLetterSurvey {
 impl RetryPipeline {
     /// Whether its DLQ may be read without a user's request. By default only a queue that Redrive has created is,
     /// unless reads are free.
-    pub(crate) fn is_surveyed(&self) -> bool {
+    pub fn is_surveyed(&self) -> bool {
         let is_declared = || {
             let dlq = self.spec.dead_letter_name();
             let mut entries = self.status.iter().flat_map(|status| &status.inventory);
@@ -73,7 +73,7 @@ impl RetryPipeline {
     }
 
     /// The time of the last replay, by a user or by recovery.
-    pub(crate) fn last_replay_time(&self) -> Option<&Time> {
+    pub fn last_replay_time(&self) -> Option<&Time> {
         let last_replay = self.status.as_ref().and_then(|status| status.replays.last());
         let last_attempt = self.recovery_status().and_then(|status| status.last_attempt.as_ref());
         last_replay.map(|replay| &replay.finished).max(last_attempt)

@@ -10,7 +10,7 @@ use super::{
     Backoff, ChosenQueueType, DeadLetter, DeletionPolicy, Jitter, NativeRetry, Ownership, Retry, RetryMode,
     RetryPipeline, RetryPipelineSpec, Settings, Source,
 };
-use crate::resources::Duration;
+use crate::Duration;
 
 /// The default of `retry.delays`, in milliseconds.
 const DEFAULT_DELAYS: [i64; 4] = [5_000, 30_000, 120_000, 600_000];
@@ -24,7 +24,7 @@ const NO_NATIVE: NativeRetry =
 
 impl RetryPipeline {
     /// The checked pipeline with its names and delays, for code that declares nothing: its identity has no cluster.
-    pub(crate) fn to_pipeline(&self) -> Result<Pipeline, Vec<Problem>> {
+    pub fn to_pipeline(&self) -> Result<Pipeline, Vec<Problem>> {
         let identity = Identity {
             cluster: String::new(),
             namespace: self.namespace().unwrap_or_default(),
@@ -73,7 +73,7 @@ impl RetryPipelineSpec {
     }
 
     /// Whether a deletion of the resource has work on the broker.
-    pub(crate) fn cleans_up(&self) -> bool {
+    pub fn cleans_up(&self) -> bool {
         self.deletion_policy() != DeletionPolicy::Retain
     }
 }

@@ -6,11 +6,11 @@
 use kube::ResourceExt;
 
 use super::{InventoryState, ObjectKind, RetryPipeline};
-use crate::resources::conditions::{Condition, PipelineCondition, PipelineReason};
+use crate::conditions::{Condition, PipelineCondition, PipelineReason};
 
 impl RetryPipeline {
     /// Why the pipeline's dead letters currently can't be replayed, surveyed, or read in the team console.
-    pub(crate) fn why_unusable(&self) -> Option<String> {
+    pub fn why_unusable(&self) -> Option<String> {
         let name = self.name_any();
         if self.metadata.deletion_timestamp.is_some() {
             return Some(format!("the pipeline {name:?} is being deleted"));
@@ -28,7 +28,7 @@ impl RetryPipeline {
     }
 
     /// Whether the pipeline is not Ready for another reason than messages that wait for a replay.
-    pub(crate) fn needs_repair(&self) -> bool {
+    pub fn needs_repair(&self) -> bool {
         let needs_replay =
             [PipelineReason::DeadLettersStuck, PipelineReason::QueueNotEmpty].map(PipelineReason::as_str);
         self.ready_condition()
@@ -94,9 +94,9 @@ mod tests {
 
     const RABBITMQ: &str =
         "{metadata: {name: orders}, spec: {broker: {secretRef: {name: s}}, source: {queue: {name: orders}}}}";
-    const KAFKA: &str = include_str!("../../../examples/kafka.yaml");
-    const SQS: &str = include_str!("../../../examples/sqs.yaml");
-    const NATS: &str = include_str!("../../../examples/nats.yaml");
+    const KAFKA: &str = include_str!("../../../../examples/kafka.yaml");
+    const SQS: &str = include_str!("../../../../examples/sqs.yaml");
+    const NATS: &str = include_str!("../../../../examples/nats.yaml");
 
     fn not_ready(manifest: &str, reason: &str, patch: &Value) -> RetryPipeline {
         let mut object: Value = serde_yaml::from_str(manifest).unwrap();

@@ -12,7 +12,7 @@ use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 use regex::{Captures, Regex};
 
-use crate::resources::{ReplayPlan, StoredFacts, StoredOriginals, StoredRoutes, StoredSubject};
+use crate::{ReplayPlan, StoredFacts, StoredOriginals, StoredRoutes, StoredSubject};
 
 /// A plan with this many routes, or findings, may have omitted some.
 const MAX_ROUTES: usize = 64;
@@ -36,7 +36,7 @@ static ESCAPE: LazyLock<Regex> = LazyLock::new(|| compile(r"\\(?:u\{([0-9a-f]+)\
 
 impl ReplayPlan {
     /// The facts of a plan of any version.
-    pub(crate) fn facts(&self) -> Cow<'_, StoredFacts> {
+    pub fn facts(&self) -> Cow<'_, StoredFacts> {
         self.stored_facts.as_ref().map_or_else(|| Cow::Owned(derive_facts(self)), Cow::Borrowed)
     }
 }

@@ -63,8 +63,8 @@ impl OwnWrites {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::change_list::Step;
     use crate::model::{Args, Binding, Exchange};
-    use crate::plan::Step;
 
     fn binding(source: &str, queue: &str) -> Binding {
         Binding {

@@ -32,7 +32,7 @@ fn queue((delivered, redelivered, held, retrying, delayed, given_back, ids): &Wo
 }
 
 /// The mistake after each observation, 15 seconds apart.
-fn mistakes_of(history: ConsumerHistory, observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerMistake>> {
+fn mistakes_of(history: ConsumerSamples, observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerMistake>> {
     let mistake = |verdict| match verdict {
         Some(ConsumerVerdict::Mistake(mistake)) => Some(mistake),
         _ => None,
@@ -41,10 +41,10 @@ fn mistakes_of(history: ConsumerHistory, observed: &[WorkQueueFigures]) -> Vec<O
 }
 
 fn verdicts(observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerVerdict>> {
-    verdicts_of(ConsumerHistory::default(), observed)
+    verdicts_of(ConsumerSamples::default(), observed)
 }
 
-fn verdicts_of(mut history: ConsumerHistory, observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerVerdict>> {
+fn verdicts_of(mut history: ConsumerSamples, observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerVerdict>> {
     let mut found = Vec::new();
     for (now, observation) in (0..).step_by(15).zip(observed) {
         let queues = BTreeMap::from([(QUEUE.to_owned(), queue(observation))]);
@@ -57,7 +57,7 @@ fn verdicts_of(mut history: ConsumerHistory, observed: &[WorkQueueFigures]) -> V
 }
 
 fn mistakes(observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerMistake>> {
-    mistakes_of(ConsumerHistory::default(), observed)
+    mistakes_of(ConsumerSamples::default(), observed)
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn requeue_loop_is_reported_until_its_consumers_are_gone() {
     let requeueing = Some(Requeueing);
     assert_eq!(mistakes(observed), [None, None, requeueing, requeueing, requeueing, None]);
     // A restarted operator restores the mistake from the status.
-    let mut history = ConsumerHistory::default();
+    let mut history = ConsumerSamples::default();
     history.restore(QUEUE, Requeueing);
     assert_eq!(mistakes_of(history, &observed[3..]), [requeueing, requeueing, None]);
 }
@@ -205,14 +205,14 @@ fn automatic_acknowledgement_is_reported_immediately() {
 fn automatic_acknowledgement_is_reported_if_its_consumer_is_listed_after_its_deliveries() {
     let idle = BTreeMap::from([(QUEUE.to_owned(), queue(&(0, 0, 0, 0, 0, 0, &[])))]);
     let delivered = BTreeMap::from([(QUEUE.to_owned(), queue(&(20, 0, 0, 0, 0, 0, &["auto"])))]);
-    let observe = |history: &mut ConsumerHistory, seconds, listed: &[Consumer]| {
+    let observe = |history: &mut ConsumerSamples, seconds, listed: &[Consumer]| {
         let consumers =
             history.suspects(&delivered).into_iter().map(|name| (name, listed.to_vec())).collect();
         history.observe(Duration::from_secs(seconds), &delivered, &consumers);
     };
-    let mut known = ConsumerHistory::default();
+    let mut known = ConsumerSamples::default();
     known.observe(Duration::ZERO, &idle, &BTreeMap::new());
-    for mut history in [ConsumerHistory::default(), known] {
+    for mut history in [ConsumerSamples::default(), known] {
         observe(&mut history, 15, &[]);
         let mut without_consumer = history.clone();
 
@@ -243,7 +243,7 @@ fn unsettled_messages_are_reported_after_a_delay_and_a_slow_handler_only_once() 
 
 #[test]
 fn suspect_queues_are_read_in_turn() {
-    let mut history = ConsumerHistory::default();
+    let mut history = ConsumerSamples::default();
     let at = |number: i64| {
         let one = queue(&(10 * number, 9 * number, 3, 0, 0, 0, &[]));
         BTreeMap::from([("a".to_owned(), one.clone()), ("b".to_owned(), one)])

@@ -2,8 +2,8 @@
 
 use super::super::model::{Args, Destination, Exchange, QueueType};
 use super::super::names;
-use super::super::plan::Stage;
 use super::{Builder, DesiredExchange, QueuePurpose, holding_queue, new_queue};
+use crate::change_list::Stage;
 
 /// The maximum number of samples in a queue of recent errors.
 pub const MAX_ERROR_SAMPLES: i64 = 200;

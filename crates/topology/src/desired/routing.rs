@@ -5,10 +5,10 @@
 
 use super::super::model::{Arg, Args, Destination};
 use super::super::names;
-use super::super::plan::Stage;
 use super::super::spec::{Mode, QuarantineSpec};
 use super::super::validate::Tier;
 use super::{Builder, Slots};
+use crate::change_list::Stage;
 
 impl Builder<'_> {
     pub(super) fn chain(&mut self) {

@@ -2,13 +2,13 @@
 
 use super::super::model::{Arg, Args, Exchange, PRIORITIES, Queue, QueueType};
 use super::super::observed::BrokerFacts;
-use super::super::plan::Stage;
 use super::super::spec::Mode;
 use super::super::validate::{MAX_PRIORITY, Pipeline};
 use super::{
     Builder, DEFAULT_DELIVERY_LIMIT, DesiredBinding, DesiredExchange, DesiredPolicy, DesiredQueue,
     QueuePurpose, new_queue, own_policy, policy_keys,
 };
+use crate::change_list::Stage;
 
 /// How long a requeued message waits, in milliseconds.
 const REQUEUE_DELAY: i64 = 1_000;

@@ -7,11 +7,11 @@ use super::super::generations::is_routing_stage;
 use super::super::model::{Args, Binding, Destination, ObjectKey};
 use super::super::names::OWNER_EXCHANGE;
 use super::super::ownership::{RecordState, marker_ownership};
-use super::super::plan::{BlockedBy, Plan, Stage, Step};
 use super::super::routes::self_binding;
 use super::super::spec::Mode;
 use super::super::uses;
 use super::{ComparisonInput, DiffBuilder};
+use crate::change_list::{BlockedBy, ChangeList, Stage, Step};
 
 impl DiffBuilder<'_> {
     /// Binds where both ends are usable, and unbinds what the spec does not list; never
@@ -33,11 +33,11 @@ impl DiffBuilder<'_> {
                 && extra.iter().any(|(_, other)| other.source == binding.source);
             if usable && !would_copy && !self.context.observed.has_binding(binding) {
                 let stage = self.stage_of(wanted.stage);
-                self.plan.push(stage, Step::Bind(binding.clone()));
+                self.change_list.push(stage, Step::Bind(binding.clone()));
             }
         }
         for (stage, binding) in extra {
-            self.plan.push(stage, Step::Unbind(binding));
+            self.change_list.push(stage, Step::Unbind(binding));
         }
     }
 
@@ -80,11 +80,11 @@ impl DiffBuilder<'_> {
     /// Adds the user's missing bindings as the last steps. A blocked pipeline gets no new bindings; those that it had
     /// before are restored.
     pub(super) fn bind_inflow(&mut self) {
-        let whole = self.plan.blocked.is_empty();
+        let whole = self.change_list.blocked.is_empty();
         for (key, binding) in std::mem::take(&mut self.inflow) {
             let flowed = matches!(self.known(&key), Some(RecordState::Created | RecordState::Adopted));
             if whole || flowed {
-                self.plan.push(Stage::UserBinding, Step::Bind(binding));
+                self.change_list.push(Stage::UserBinding, Step::Bind(binding));
                 self.record(key, RecordState::Created, 1);
             }
         }
@@ -115,24 +115,24 @@ impl DiffBuilder<'_> {
         let alternate_others = others(&slots.alternate, &at_alternate);
         let alternate_all = observed.bindings_from(&slots.alternate).cloned().collect();
         let alternate_is_bound = observed.has_binding(&at_alternate);
-        let plan = &mut self.plan;
-        unbind(plan, Stage::Slot, strangers);
+        let change_list = &mut self.change_list;
+        unbind(change_list, Stage::Slot, strangers);
         if observed.has_binding(&at_head) {
             // The first slot is in use, so the chain in the alternate slot is not.
-            unbind(plan, Stage::Deactivate, head_others);
-            unbind(plan, Stage::Deactivate, alternate_all);
+            unbind(change_list, Stage::Deactivate, head_others);
+            unbind(change_list, Stage::Deactivate, alternate_all);
         } else if !head_others.is_empty() {
             // Another chain is in use at the head: prepare the alternate slot, which
             // nothing reaches, then unbind the head.
-            unbind(plan, Stage::Slot, alternate_others);
+            unbind(change_list, Stage::Slot, alternate_others);
             if !alternate_is_bound {
-                plan.push(Stage::Activate, Step::Bind(at_alternate));
+                change_list.push(Stage::Activate, Step::Bind(at_alternate));
             }
-            unbind(plan, Stage::Deactivate, head_others);
+            unbind(change_list, Stage::Deactivate, head_others);
         } else if !alternate_is_bound || !alternate_others.is_empty() {
             // The first slot is empty, so a chain that is bound to it is in use immediately.
-            plan.push(Stage::Activate, Step::Bind(at_head));
-            unbind(plan, Stage::Deactivate, alternate_all);
+            change_list.push(Stage::Activate, Step::Bind(at_head));
+            unbind(change_list, Stage::Deactivate, alternate_all);
         }
     }
 
@@ -221,8 +221,8 @@ fn extra_stage(exchange: &DesiredExchange, failed: &str) -> Stage {
     }
 }
 
-fn unbind(plan: &mut Plan, stage: Stage, bindings: Vec<Binding>) {
+fn unbind(change_list: &mut ChangeList, stage: Stage, bindings: Vec<Binding>) {
     for binding in bindings {
-        plan.push(stage, Step::Unbind(binding));
+        change_list.push(stage, Step::Unbind(binding));
     }
 }

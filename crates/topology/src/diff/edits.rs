@@ -6,13 +6,12 @@
 //! routed as before.
 
 use super::super::desired::{Desired, QueuePurpose};
-use super::super::formatting;
 use super::super::mismatch::SettingMismatch;
 use super::super::model::{Arg, Destination, ObjectKey};
-use super::super::names;
 use super::super::ownership::{marker_ownership, policy_name};
 use super::super::spec::{Mode, SettingsSpec, SourceOwnership};
 use super::super::validate::{MAX_NUMBER_FROM, MAX_TIERS};
+use super::super::{formatting, names};
 use super::DiffBuilder;
 use super::refusals::{EXCHANGE_TYPE, OWNERSHIP, RefusedEdit};
 

@@ -11,9 +11,9 @@ use super::super::ownership::{
     Inventory, MarkerOwnership, ObjectRecord, RecordState, after_deletions, marker, marker_ownership,
     with_marked,
 };
-use super::super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
 use super::super::spec::Identity;
 use super::{ComparisonInput, Diff, DiffBuilder};
+use crate::change_list::{Blocked, BlockedBy, ChangeList, Stage, StagedStep, Step};
 
 const MISSING: &str = "does not exist: let its application declare it, or correct its name in the spec";
 const NO_LEADER: &str = "has no leader: start its nodes, or delete the queue if it has never worked";
@@ -21,41 +21,41 @@ const NO_LEADER: &str = "has no leader: start its nodes, or delete the queue if 
 pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
     let ComparisonInput { pipeline, facts, observed, inventory, contested, .. } = *context;
     let mut desired = desired::build(pipeline, facts, &Generations::default());
-    let mut plan = Plan::default();
+    let mut change_list = ChangeList::default();
     let mut recorded = Inventory::new();
-    let missing = compare_parking_lot(context, &desired, &mut plan, &mut recorded);
+    let missing = compare_parking_lot(context, &desired, &mut change_list, &mut recorded);
     for wanted in &desired.queues {
         let key = ObjectKey::Queue(wanted.queue.name.clone());
         if let Some(who) = contested.get(&key) {
-            plan.blocked.push(blocked(
+            change_list.blocked.push(blocked(
                 BlockedBy::Conflict,
                 &key,
                 format!("{who} claims it as well and is older"),
             ));
         } else if !wanted.declared && !observed.queues.contains_key(key.name()) {
-            plan.blocked.push(blocked(BlockedBy::Missing, &key, MISSING.to_owned()));
+            change_list.blocked.push(blocked(BlockedBy::Missing, &key, MISSING.to_owned()));
         }
     }
-    compare_replay_exchange(context, &desired, &mut plan, &mut recorded);
+    compare_replay_exchange(context, &desired, &mut change_list, &mut recorded);
     let originals = compare_originals_queue(context);
     desired.queues.extend(originals.desired.queues);
-    if plan.blocked.is_empty() {
-        plan.steps.extend(originals.plan.steps);
-        plan.blocked = originals.plan.blocked;
-        plan.draining = originals.plan.draining;
+    if change_list.blocked.is_empty() {
+        change_list.steps.extend(originals.change_list.steps);
+        change_list.blocked = originals.change_list.blocked;
+        change_list.draining = originals.change_list.draining;
         recorded.extend(originals.inventory);
-        let marks = |planned: &PlannedStep| matches!(planned.step, Step::CreateQueue { .. } | Step::Mark(_));
-        if plan.steps.iter().any(marks) {
-            super::declare_owner_exchange(context, &mut plan);
+        let marks = |planned: &StagedStep| matches!(planned.step, Step::CreateQueue { .. } | Step::Mark(_));
+        if change_list.steps.iter().any(marks) {
+            super::declare_owner_exchange(context, &mut change_list);
         }
     } else {
-        plan.steps.clear();
+        change_list.steps.clear();
         recorded.clone_from(inventory);
     }
-    plan.sort();
+    change_list.sort();
     Diff {
         desired,
-        plan,
+        change_list,
         inventory: recorded,
         forgotten: Default::default(),
         missing: missing.into_iter().chain(originals.missing).collect(),
@@ -69,7 +69,7 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
 fn compare_replay_exchange(
     context: &ComparisonInput<'_>,
     desired: &Desired,
-    plan: &mut Plan,
+    change_list: &mut ChangeList,
     recorded: &mut Inventory,
 ) {
     let ComparisonInput { observed, inventory, .. } = *context;
@@ -78,17 +78,22 @@ fn compare_replay_exchange(
         let found = observed.exchanges.get(key.name());
         let mismatches = found.map(|found| exchange_mismatches(&wanted.exchange, found)).unwrap_or_default();
         if !mismatches.is_empty() {
-            plan.blocked.push(blocked(BlockedBy::ArgumentMismatch, &key, describe_mismatches(&mismatches)));
+            change_list.blocked.push(blocked(
+                BlockedBy::ArgumentMismatch,
+                &key,
+                describe_mismatches(&mismatches),
+            ));
         }
         if found.is_none() {
-            plan.push(Stage::Tier, Step::CreateExchange { exchange: wanted.exchange.clone(), marker: None });
+            change_list
+                .push(Stage::Tier, Step::CreateExchange { exchange: wanted.exchange.clone(), marker: None });
         }
         let is_created = inventory.get(&key).is_some_and(|record| record.state != RecordState::Adopted);
         let state = if is_created || found.is_none() { RecordState::Created } else { RecordState::Adopted };
         recorded.insert(key, ObjectRecord { state, generation: 1 });
     }
     for wanted in desired.bindings.iter().filter(|wanted| !observed.has_binding(&wanted.binding)) {
-        plan.push(Stage::Return, Step::Bind(wanted.binding.clone()));
+        change_list.push(Stage::Return, Step::Bind(wanted.binding.clone()));
     }
 }
 
@@ -126,7 +131,7 @@ fn compare_originals_queue(context: &ComparisonInput<'_>) -> Diff {
 fn compare_parking_lot(
     context: &ComparisonInput<'_>,
     desired: &Desired,
-    plan: &mut Plan,
+    change_list: &mut ChangeList,
     recorded: &mut Inventory,
 ) -> Option<ObjectKey> {
     let ComparisonInput { observed, inventory, .. } = *context;
@@ -139,28 +144,32 @@ fn compare_parking_lot(
     if exists {
         match marker_ownership(observed, &object, &pipeline.identity) {
             MarkerOwnership::Unmarked if observed.leaderless.contains_key(key.name()) => {
-                plan.blocked.push(blocked(BlockedBy::Unavailable, &key, NO_LEADER.to_owned()));
+                change_list.blocked.push(blocked(BlockedBy::Unavailable, &key, NO_LEADER.to_owned()));
             }
             MarkerOwnership::Unmarked if state == Some(RecordState::Intended) => {
-                plan.push(Stage::DeadLetter, Step::Mark(marker))
+                change_list.push(Stage::DeadLetter, Step::Mark(marker))
             }
             MarkerOwnership::Foreign { owners, .. } if pipeline.spec.dead_letter.parking_lot => {
-                plan.blocked.push(blocked(BlockedBy::Conflict, &key, describe_conflict(owners.first()?)));
+                change_list.blocked.push(blocked(
+                    BlockedBy::Conflict,
+                    &key,
+                    describe_conflict(owners.first()?),
+                ));
             }
             MarkerOwnership::Inherited { stale, adopted: false, .. }
                 if !pipeline.identity.previous_owners.is_empty() =>
             {
-                plan.push(Stage::DeadLetter, Step::Mark(marker));
-                stale.into_iter().for_each(|marker| plan.push(Stage::Unbind, Step::Unmark(marker)));
+                change_list.push(Stage::DeadLetter, Step::Mark(marker));
+                stale.into_iter().for_each(|marker| change_list.push(Stage::Unbind, Step::Unmark(marker)));
             }
             ownership if ownership.is_owned() => {}
             _ => return None,
         }
     } else {
         let wanted = desired.queues.iter().find(|wanted| wanted.declared)?;
-        plan.push(wanted.stage, Step::CreateQueue { queue: wanted.queue.clone(), marker });
+        change_list.push(wanted.stage, Step::CreateQueue { queue: wanted.queue.clone(), marker });
     }
-    super::declare_owner_exchange(context, plan);
+    super::declare_owner_exchange(context, change_list);
     recorded.insert(key.clone(), ObjectRecord { state: RecordState::Created, generation: 1 });
     (!exists && state == Some(RecordState::Created)).then_some(key)
 }

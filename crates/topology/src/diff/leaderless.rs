@@ -11,8 +11,8 @@ use super::super::desired::Desired;
 use super::super::model::{Destination, ObjectKey, QueueType};
 use super::super::observed::{Leaderless, Observed};
 use super::super::ownership::{RecordState, is_marked, marker_ownership, policy_name};
-use super::super::plan::{BlockedBy, Plan, Stage, Step};
 use super::{ComparisonInput, Diff, DiffBuilder};
+use crate::change_list::{BlockedBy, ChangeList, Stage, Step};
 
 /// A node can fail while it declares a quorum queue, which may then never elect a leader.
 pub(super) const NO_RESPONSE: &str = "does not respond after its declaration: too few of its nodes are running, or a \
@@ -47,11 +47,11 @@ impl Diff {
         let is_unverified = |name: &str| !is_external(name) && !is_marked(observed, name);
         let is_suspect =
             |name: &&str| is_stuck || (observed.unavailable.contains(*name) && is_unverified(name));
-        let targets = self.plan.steps.iter().filter_map(|planned| match planned.step.target()? {
+        let targets = self.change_list.steps.iter().filter_map(|planned| match planned.step.target()? {
             Destination::Queue(name) => Some(name),
             Destination::Exchange(_) => None,
         });
-        let moved_to = self.plan.moves.iter().map(|moved| moved.to.clone());
+        let moved_to = self.change_list.moves.iter().map(|moved| moved.to.clone());
         let names = own
             .into_iter()
             .filter(is_suspect)
@@ -73,11 +73,11 @@ impl Diff {
         if queues.is_empty() {
             return;
         }
-        self.plan = Plan::default();
+        self.change_list = ChangeList::default();
         self.inventory = context.inventory.clone();
         self.forgotten.clear();
         for name in queues {
-            self.plan.push(Stage::RemoveQueue, Step::DeleteQueue(name.clone()));
+            self.change_list.push(Stage::RemoveQueue, Step::DeleteQueue(name.clone()));
             self.inventory.remove(&ObjectKey::Queue(name.clone()));
         }
     }
@@ -116,10 +116,10 @@ impl DiffBuilder<'_> {
     pub(super) fn delete_leaderless(&mut self) {
         for name in self.leaderless.iter().filter(|name| is_recreated(self.context, name)) {
             if self.context.proven_empty.contains(name) {
-                self.plan.push(Stage::RemoveQueue, Step::DeleteQueue(name.clone()));
+                self.change_list.push(Stage::RemoveQueue, Step::DeleteQueue(name.clone()));
                 self.inventory.remove(&ObjectKey::Queue(name.clone()));
             } else {
-                self.plan.draining.push(name.clone());
+                self.change_list.draining.push(name.clone());
             }
         }
     }

@@ -11,10 +11,10 @@ use super::super::model::{Arg, Args, Destination, ObjectKey, PRIORITIES, Queue, 
 use super::super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
-use super::super::plan::{BlockedBy, Stage, Step};
 use super::super::removal::is_replaced;
 use super::DiffBuilder;
 use super::leaderless::NO_RESPONSE;
+use crate::change_list::{BlockedBy, Stage, Step};
 
 const EXCHANGE_ADVICE: &str = "; to use it as it is, leave out source.exchange and keep source.bindings";
 
@@ -63,7 +63,7 @@ impl DiffBuilder<'_> {
     pub(super) fn owner_exchange(&mut self) {
         let wanted = ownership::owner_exchange();
         let Some(found) = self.context.observed.exchanges.get(OWNER_EXCHANGE) else {
-            self.plan.push(Stage::Owner, Step::CreateExchange { exchange: wanted, marker: None });
+            self.change_list.push(Stage::Owner, Step::CreateExchange { exchange: wanted, marker: None });
             return;
         };
         let mismatches = exchange_mismatches(&wanted, found);
@@ -79,7 +79,7 @@ impl DiffBuilder<'_> {
         let key = ObjectKey::Exchange(exchange.name.clone());
         let Some(found) = self.context.observed.exchanges.get(&exchange.name) else {
             let marker = Some(self.markers.of(object.clone(), RecordState::Created));
-            self.plan.push(wanted.stage, Step::CreateExchange { exchange: exchange.clone(), marker });
+            self.change_list.push(wanted.stage, Step::CreateExchange { exchange: exchange.clone(), marker });
             self.record(key, RecordState::Created, wanted.generation);
             self.usable.insert(object);
             return;
@@ -119,7 +119,7 @@ impl DiffBuilder<'_> {
         let Some(found) = found else {
             let marker = self.markers.of(object.clone(), RecordState::Created);
             let queue = redeclared(self.context.pipeline, desired, wanted);
-            self.plan.push(wanted.stage, Step::CreateQueue { queue, marker });
+            self.change_list.push(wanted.stage, Step::CreateQueue { queue, marker });
             self.record(key, RecordState::Created, wanted.generation);
             self.usable.insert(object);
             return;
@@ -202,10 +202,10 @@ impl DiffBuilder<'_> {
         };
         stale.extend(markers_of(observed, object, us).filter(|found| **found != wanted).cloned());
         if !observed.has_binding(&wanted) {
-            self.plan.push(Stage::Owner, Step::Mark(wanted));
+            self.change_list.push(Stage::Owner, Step::Mark(wanted));
         }
         for marker in stale {
-            self.plan.push(Stage::Unbind, Step::Unmark(marker));
+            self.change_list.push(Stage::Unbind, Step::Unmark(marker));
         }
         self.record(key.clone(), state, *generation);
         self.usable.insert(object.clone());

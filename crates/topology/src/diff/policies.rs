@@ -6,10 +6,10 @@ use super::super::desired::{Desired, DesiredPolicy, DesiredQueue};
 use super::super::effective::{Subject, ambiguity, top_priority};
 use super::super::model::{Destination, ObjectKey, Policy};
 use super::super::ownership::{RecordState, is_policy_of};
-use super::super::plan::{Blocked, BlockedBy, Stage, Step};
 use super::super::policy_check::{self, UnsafePolicyKey};
 use super::super::upgrades::{overridden, writable};
 use super::{ComparisonInput, DiffBuilder};
+use crate::change_list::{Blocked, BlockedBy, Stage, Step};
 
 /// Raises a policy on which dead letters depend above all others, and copies the overridden one's harmless keys.
 pub(super) fn raise_priority(context: &ComparisonInput<'_>, desired: &mut Desired) {
@@ -27,7 +27,7 @@ impl DiffBuilder<'_> {
     fn block_by_policy(&mut self, policy: &str, by: BlockedBy, object: String, why: String) {
         let blocked = Blocked { by, object, why };
         self.blocking_policies.insert(blocked.clone(), policy.to_owned());
-        self.plan.blocked.push(blocked);
+        self.change_list.blocked.push(blocked);
     }
 
     pub(super) fn check_policies(&mut self, desired: &Desired) {
@@ -79,7 +79,7 @@ impl DiffBuilder<'_> {
                 // A queue that does not exist yet can't lose messages, so its policy is written early.
                 let is_new = queue.declared && !self.context.observed.queues.contains_key(&wanted.queue);
                 let stage = if is_new { Stage::Policy } else { wanted.stage };
-                self.plan.push(stage, Step::SetPolicy(policy));
+                self.change_list.push(stage, Step::SetPolicy(policy));
             }
         }
     }

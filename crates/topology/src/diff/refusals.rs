@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::plan::{Blocked, BlockedBy, PendingEdit};
 use super::super::recreation;
 use super::super::spec::Identity;
+use crate::change_list::{Blocked, BlockedBy, PendingEdit};
 
 pub(super) const OWNERSHIP: &str = "source.ownership";
 pub(super) const EXCHANGE_TYPE: &str = "source.exchange.type";

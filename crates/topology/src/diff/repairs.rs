@@ -4,17 +4,17 @@
 use super::super::model::{Arg, Args, ObjectKey};
 use super::super::observed::ObservedExchange;
 use super::super::ownership::{self, RecordState};
-use super::super::plan::{PlannedStep, Stage, Step};
 use super::super::spec::Mode;
 use super::super::validate::Pipeline;
 use super::super::{generations, uses};
 use super::{ComparisonInput, takeover};
+use crate::change_list::{Stage, StagedStep, Step};
 
 /// Repairs the dead-letter routing of the last applied spec while the work queue is recreated.
 ///
 /// That spec is unknown if, for example, the pipeline was created again meanwhile. Then only the objects common to both
 /// specs are repaired. If that is not enough, dead letters are routed to the dead-letter queue.
-pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[PlannedStep]) -> Vec<PlannedStep> {
+pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[StagedStep]) -> Vec<StagedStep> {
     let without_retries;
     let pipeline = match context.applied {
         Some(applied) if applied.spec.dead_letter.is_external => return Vec::new(),
@@ -26,10 +26,10 @@ pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[Planned
         None => return among(wanted, context),
     };
     let context = ComparisonInput { pipeline, edited: false, consent: None, applied: None, ..*context };
-    let steps = super::differ(&context).0.plan.steps;
+    let steps = super::differ(&context).0.change_list.steps;
     // Without a work queue there are no dead letters.
     let has_source = context.observed.queues.contains_key(&pipeline.spec.source.queue);
-    let leads = |planned: &PlannedStep| match planned.stage {
+    let leads = |planned: &StagedStep| match planned.stage {
         Stage::UserExchange | Stage::UserBinding => is_repair(planned, &context),
         Stage::Return => has_source,
         // The operator was killed between an earlier repair and its marker.
@@ -38,8 +38,8 @@ pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[Planned
         stage => has_source && (Stage::DeadLetter..=Stage::Deactivate).contains(&stage),
     };
     // A missing queue is declared with its new arguments, so that it need not be recreated later.
-    let as_wanted = |planned: PlannedStep| {
-        let is_same = |other: &&PlannedStep| {
+    let as_wanted = |planned: StagedStep| {
+        let is_same = |other: &&StagedStep| {
             matches!(&other.step, Step::CreateQueue { .. }) && other.step.object() == planned.step.object()
         };
         wanted.iter().find(is_same).cloned().unwrap_or(planned)
@@ -103,8 +103,8 @@ fn lead_to_dead_letter_queue(context: &ComparisonInput<'_>) -> Pipeline {
 
 /// The objects that the edit adds for publishers of messages or samples. They are not held back by the recreation, because
 /// publishers may use them as soon as the pipeline is Ready again.
-pub(super) fn for_publishers(wanted: &[PlannedStep], repairs: &[PlannedStep]) -> Vec<PlannedStep> {
-    let adds = |planned: &&PlannedStep| {
+pub(super) fn for_publishers(wanted: &[StagedStep], repairs: &[StagedStep]) -> Vec<StagedStep> {
+    let adds = |planned: &&StagedStep| {
         matches!(
             (planned.stage, &planned.step),
             (Stage::UserExchange, Step::CreateExchange { .. })
@@ -117,8 +117,8 @@ pub(super) fn for_publishers(wanted: &[PlannedStep], repairs: &[PlannedStep]) ->
 
 /// Restores the markers of recorded objects, and replaces those of previous owners. Without its marker an object would
 /// be forgotten if the pipeline is created again.
-pub(super) fn of_markers(context: &ComparisonInput<'_>, wanted: &[PlannedStep]) -> Vec<PlannedStep> {
-    let is_lost = |planned: &&PlannedStep| {
+pub(super) fn of_markers(context: &ComparisonInput<'_>, wanted: &[StagedStep]) -> Vec<StagedStep> {
+    let is_lost = |planned: &&StagedStep| {
         matches!(&planned.step, Step::Mark(marker) if had(context, &marker.destination.key())
             && ownership::markers(context.observed, &marker.destination).next().is_none())
     };
@@ -130,8 +130,8 @@ fn had(context: &ComparisonInput<'_>, key: &ObjectKey) -> bool {
 }
 
 /// The steps that only restore objects that the pipeline already had.
-pub(super) fn among(steps: &[PlannedStep], context: &ComparisonInput<'_>) -> Vec<PlannedStep> {
-    let (mut repairs, withheld): (Vec<&PlannedStep>, Vec<_>) =
+pub(super) fn among(steps: &[StagedStep], context: &ComparisonInput<'_>) -> Vec<StagedStep> {
+    let (mut repairs, withheld): (Vec<&StagedStep>, Vec<_>) =
         steps.iter().partition(|planned| is_repair(planned, context));
     // A binding to a queue that is withheld would fail, and with it every later step.
     let is_withheld = |key: ObjectKey| {
@@ -142,7 +142,7 @@ pub(super) fn among(steps: &[PlannedStep], context: &ComparisonInput<'_>) -> Vec
     repairs.retain(
         |planned| !matches!(&planned.step, Step::Bind(binding) if is_withheld(binding.destination.key())),
     );
-    let builds_routing = |planned: &&PlannedStep| {
+    let builds_routing = |planned: &&StagedStep| {
         (Stage::DeadLetter..Stage::Activate).contains(&planned.stage)
             && !matches!(planned.step, Step::Unbind(_))
     };
@@ -153,7 +153,7 @@ pub(super) fn among(steps: &[PlannedStep], context: &ComparisonInput<'_>) -> Vec
     repairs.into_iter().cloned().collect()
 }
 
-fn is_repair(planned: &PlannedStep, context: &ComparisonInput<'_>) -> bool {
+fn is_repair(planned: &StagedStep, context: &ComparisonInput<'_>) -> bool {
     let had = |key: &ObjectKey| had(context, key);
     match &planned.step {
         Step::CreateExchange { exchange, .. } => had(&ObjectKey::Exchange(exchange.name.clone())),

@@ -4,9 +4,9 @@ use super::super::desired::{Desired, DesiredQueue, QueuePurpose};
 use super::super::mismatch::{mismatches_in_role, redeclared};
 use super::super::model::{Queue, QueueType};
 use super::super::observed::{Observed, ObservedQueue};
-use super::super::plan::Stage;
-use super::super::spec::{Mode, SettingsSpec};
+use super::super::spec::Mode;
 use super::super::validate::Pipeline;
+use crate::change_list::Stage;
 
 /// The queues that prevent at-least-once dead-lettering, because they are classic in the spec or on the broker.
 #[must_use]
@@ -50,15 +50,6 @@ fn with_arguments(queue: &Queue, found: &ObservedQueue) -> Queue {
     let mut arguments = found.arguments.clone();
     arguments.insert("x-queue-type".to_owned(), found.kind.as_str().into());
     Queue { arguments, kind: found.kind, ..queue.clone() }
-}
-
-/// The number of policies that a pipeline writes. Many policies make a vhost slow.
-#[must_use]
-pub fn policy_count(desired: &Desired, settings: SettingsSpec) -> usize {
-    match settings {
-        SettingsSpec::Policy { .. } => desired.policies.len(),
-        SettingsSpec::Arguments => 0,
-    }
 }
 
 /// Whether the circuit breaker has removed the rule that leads to the first retry queue.

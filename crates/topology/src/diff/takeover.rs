@@ -10,11 +10,11 @@ use super::super::ownership::{
     ExistingPipelines, Inventory, MarkerOwnership, PipelineMarkers, RecordState, describe, marker_ownership,
     markers, markers_of, owner_of,
 };
-use super::super::plan::{BlockedBy, PlannedStep, Stage, Step};
 use super::super::spec::Identity;
 use super::super::validate::Pipeline;
 use super::objects::ObjectOwner;
 use super::{ComparisonInput, DiffBuilder};
+use crate::change_list::{BlockedBy, Stage, StagedStep, Step};
 
 /// The pipeline with its previous owners: those from the annotation, and with `adopt: true` deleted
 /// pipelines. Objects of an existing pipeline in the same cluster are never taken over.
@@ -44,7 +44,7 @@ pub(super) fn with_previous_owners<'a>(context: &ComparisonInput<'a>) -> Cow<'a,
 
 /// The steps that replace the markers of previous owners. Until they run, those owners may still change or delete the
 /// objects.
-pub(super) fn replace_markers(context: &ComparisonInput<'_>) -> Vec<PlannedStep> {
+pub(super) fn replace_markers(context: &ComparisonInput<'_>) -> Vec<StagedStep> {
     let ComparisonInput { pipeline, observed, inventory, .. } = *context;
     let markers = PipelineMarkers::new(&pipeline.identity);
     let mut steps = Vec::new();
@@ -55,9 +55,9 @@ pub(super) fn replace_markers(context: &ComparisonInput<'_>) -> Vec<PlannedStep>
             continue;
         };
         let marker = markers.of(object, if adopted { RecordState::Adopted } else { RecordState::Created });
-        steps.push(PlannedStep { stage: Stage::Owner, step: Step::Mark(marker) });
+        steps.push(StagedStep { stage: Stage::Owner, step: Step::Mark(marker) });
         steps.extend(
-            stale.into_iter().map(|marker| PlannedStep { stage: Stage::Unbind, step: Step::Unmark(marker) }),
+            stale.into_iter().map(|marker| StagedStep { stage: Stage::Unbind, step: Step::Unmark(marker) }),
         );
     }
     steps

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 
-use super::super::formatting;
-use super::super::names;
 pub(super) use super::super::names::of_queue;
 use super::super::validate::MAX_NUMBER_FROM;
+use super::super::{formatting, names};
 
 /// A retry queue's base name and delay.
 #[derive(Clone, Debug, PartialEq, Eq)]

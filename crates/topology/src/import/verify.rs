@@ -9,10 +9,10 @@ use super::super::generations;
 use super::super::mismatch::IMMUTABLE_NOTE;
 use super::super::names::OWNER_EXCHANGE;
 use super::super::ownership::Inventory;
-use super::super::plan::{Blocked, BlockedBy, Plan, Step};
 use super::super::spec::{Identity, PipelineSpec};
 use super::super::validate::{self, Pipeline, Unsupported};
 use super::ImportInput;
+use crate::change_list::{Blocked, BlockedBy, ChangeList, Step};
 
 /// The remedy if a queue's arguments differ from those that a pipeline needs.
 const REFUSED: &str = "the arguments of a queue can't be changed: stop the clients that publish or dead-letter to it, \
@@ -102,7 +102,7 @@ pub(super) fn verify(
     if let Some(Unsupported::Version(text) | Unsupported::Plugin(text)) = unsupported.into_iter().next() {
         return Err(Refused::new(text, "change the broker as described, and import again"));
     }
-    let Diff { desired, plan, .. } = difference(input, &pipeline);
+    let Diff { desired, change_list, .. } = difference(input, &pipeline);
     let others = owned(&desired).find_map(|object| Some((taken.get(&object)?.clone(), object)));
     if let Some((who, Object::Queue(name) | Object::Exchange(name))) = others {
         return Err(Refused::new(
@@ -110,10 +110,13 @@ pub(super) fn verify(
             NEW_WORK_QUEUE,
         ));
     }
-    if !plan.blocked.is_empty() {
-        return Err(Refused::new(sentence(plan.blocked.iter().map(short)), instead(&plan.blocked)));
+    if !change_list.blocked.is_empty() {
+        return Err(Refused::new(
+            sentence(change_list.blocked.iter().map(short)),
+            instead(&change_list.blocked),
+        ));
     }
-    let effect = effect(&plan, &pipeline);
+    let effect = effect(&change_list, &pipeline);
     Ok((pipeline, effect))
 }
 
@@ -135,7 +138,7 @@ fn difference(input: &ImportInput<'_>, pipeline: &Pipeline) -> Diff {
     })
 }
 
-fn effect(plan: &Plan, pipeline: &Pipeline) -> AdoptionEffect {
+fn effect(change_list: &ChangeList, pipeline: &Pipeline) -> AdoptionEffect {
     let replays = pipeline.names().replays();
     let failed = pipeline.names().failed();
     let is_for_clients = |exchange: &String| replays.as_ref() == Some(exchange) || *exchange == failed;
@@ -147,9 +150,9 @@ fn effect(plan: &Plan, pipeline: &Pipeline) -> AdoptionEffect {
         Step::Bind(binding) => is_for_clients(&binding.source),
         _ => false,
     };
-    let steps = plan.steps.iter().map(|planned| &planned.step).filter(|step| !is_addition(step));
+    let steps = change_list.steps.iter().map(|planned| &planned.step).filter(|step| !is_addition(step));
     let draining =
-        plan.draining.iter().map(|queue| format!("… queue    {queue} is deleted once it is empty"));
+        change_list.draining.iter().map(|queue| format!("… queue    {queue} is deleted once it is empty"));
     let steps: Vec<String> = steps.map(ToString::to_string).chain(draining).collect();
     if steps.is_empty() { AdoptionEffect::Nothing } else { AdoptionEffect::Steps(steps) }
 }

@@ -11,9 +11,9 @@ use super::super::observed::Observed;
 use super::super::ownership::{
     Inventory, MarkerOwnership, RecordState, adopted_marker, is_marked, marker, marker_ownership, markers_of,
 };
-use super::super::plan::{Move, Plan, Stage, Step};
 use super::super::{auxiliary, generations, temporary_queues, uses};
 use super::references::RemovedObjects;
+use crate::change_list::{ChangeList, Move, Stage, Step};
 
 /// The input for finding and removing obsolete objects.
 pub(crate) struct Obsolete<'a> {
@@ -42,7 +42,12 @@ enum ObsoleteDecision {
 
 impl Obsolete<'_> {
     /// Plans the removal of all obsolete objects.
-    pub(crate) fn plan(&self, plan: &mut Plan, inventory: &mut Inventory, forgotten: &mut Vec<ObjectKey>) {
+    pub(crate) fn change_list(
+        &self,
+        change_list: &mut ChangeList,
+        inventory: &mut Inventory,
+        forgotten: &mut Vec<ObjectKey>,
+    ) {
         let wanted = wanted_keys(self.desired);
         let obsolete: Vec<(&ObjectKey, RecordState)> = self
             .context
@@ -57,18 +62,18 @@ impl Obsolete<'_> {
                 ObsoleteDecision::Keep => {}
                 ObsoleteDecision::Unbind(bindings) => {
                     for step in bindings.into_iter().map(Step::Unbind) {
-                        plan.steps.retain(|planned| planned.step != step);
-                        plan.push(Stage::Owner, step);
+                        change_list.steps.retain(|planned| planned.step != step);
+                        change_list.push(Stage::Owner, step);
                     }
                 }
                 ObsoleteDecision::Drain(name) => {
-                    plan.moves.extend(self.destination(&name));
-                    plan.draining.push(name);
+                    change_list.moves.extend(self.destination(&name));
+                    change_list.draining.push(name);
                 }
                 ObsoleteDecision::Mark(marker, stale) => {
-                    plan.push(Stage::Owner, Step::Mark(marker));
+                    change_list.push(Stage::Owner, Step::Mark(marker));
                     for marker in stale {
-                        plan.push(Stage::Unbind, Step::Unmark(marker));
+                        change_list.push(Stage::Unbind, Step::Unmark(marker));
                     }
                 }
                 ObsoleteDecision::Forget => {
@@ -79,8 +84,8 @@ impl Obsolete<'_> {
                     inventory.remove(key);
                     for step in steps {
                         // `exclusive_bindings` may have planned the same step.
-                        if !plan.steps.iter().any(|planned| planned.step == step) {
-                            plan.push(stage, step);
+                        if !change_list.steps.iter().any(|planned| planned.step == step) {
+                            change_list.push(stage, step);
                         }
                     }
                 }

@@ -2,11 +2,11 @@
 
 use redrive_testkit::lab::{Lab, checked, orders};
 use redrive_testkit::world::Write;
+use redrive_topology::change_list::{ChangeList, Step};
 use redrive_topology::diff::{at_most_once_queues, diff};
 use redrive_topology::model::{ApplyTo, Arg, Args, Destination, ObjectKey, Policy, Queue, QueueType};
 use redrive_topology::names::{OWNER_EXCHANGE, replay_lock};
 use redrive_topology::ownership::{RecordState, is_marked};
-use redrive_topology::plan::{Plan, Step};
 use redrive_topology::retired_queues;
 use redrive_topology::spec::{Delays, Mode, PipelineSpec, SourceOwnership};
 use redrive_topology::validate::Pipeline;
@@ -44,12 +44,12 @@ fn applied(spec: &PipelineSpec) -> Lab {
         declare_queue(&mut lab, "orders");
         declare_queue(&mut lab, "orders.dlq");
     }
-    assert_eq!(lab.settle(&checked(spec)).plan.blocked, []);
+    assert_eq!(lab.settle(&checked(spec)).change_list.blocked, []);
     lab
 }
 
 /// Answers a replay's request as the operator does, and returns the change list.
-fn request_originals(lab: &mut Lab, spec: &PipelineSpec) -> Plan {
+fn request_originals(lab: &mut Lab, spec: &PipelineSpec) -> ChangeList {
     let pipeline = Pipeline { is_originals_queue_requested: true, ..checked(spec) };
     let reduced = lab.compare(&pipeline, |input| {
         let mut diff = diff(input);
@@ -57,8 +57,8 @@ fn request_originals(lab: &mut Lab, spec: &PipelineSpec) -> Plan {
         diff
     });
     lab.inventory = reduced.intended(&lab.inventory);
-    lab.world.apply(&reduced.plan);
-    reduced.plan
+    lab.world.apply(&reduced.change_list);
+    reduced.change_list
 }
 
 /// A vhost with three kept originals.
@@ -67,7 +67,7 @@ fn with_originals(spec: &PipelineSpec) -> Lab {
     request_originals(&mut lab, spec);
     lab.world.fill(ORIGINALS, 3);
     assert_eq!(lab.drift(&checked(spec)), [""; 0]);
-    assert!(lab.settle(&checked(spec)).plan.is_empty());
+    assert!(lab.settle(&checked(spec)).change_list.is_empty());
     lab
 }
 
@@ -95,15 +95,15 @@ fn queue_key(name: &str) -> ObjectKey {
     ObjectKey::Queue(name.to_owned())
 }
 
-fn deleted(plan: &Plan) -> Vec<ObjectKey> {
-    plan.steps.iter().filter_map(|planned| planned.step.deleted()).collect()
+fn deleted(change_list: &ChangeList) -> Vec<ObjectKey> {
+    change_list.steps.iter().filter_map(|planned| planned.step.deleted()).collect()
 }
 
 /// The queues that a deletion with `DeleteIfEmpty` waits for.
 fn queues_to_prove(lab: &Lab) -> Vec<String> {
-    let list = |removal: &redrive_topology::removal::Removal<'_>| Plan {
+    let list = |removal: &redrive_topology::removal::Removal<'_>| ChangeList {
         draining: removal.queues_to_prove().into_iter().map(str::to_owned).collect(),
-        ..Plan::default()
+        ..ChangeList::default()
     };
     lab.removal(false, list).draining
 }
@@ -115,7 +115,7 @@ fn recent_errors_are_complete_and_owned_after_a_crash_at_any_write() {
     for writes in 0..80 {
         let mut lab = Lab::new(VERSION);
         lab.crash(&pipeline, writes, false);
-        assert!(lab.settle(&pipeline).plan.is_empty());
+        assert!(lab.settle(&pipeline).change_list.is_empty());
         assert_eq!(lab.world.shape(), whole);
         let states = [queue_key(ERRORS), ObjectKey::Exchange(ERRORS.to_owned())].map(|key| lab.state(&key));
         assert_eq!(states, [Some(RecordState::Created); 2]);
@@ -141,8 +141,11 @@ fn queue_of_originals_is_declared_only_on_request() {
 fn request_for_originals_repairs_nothing_else() {
     let mut lab = applied(&managed());
     lab.world.write(&Write::DeleteQueue("orders.retry.0".to_owned())).unwrap();
-    let plan = request_originals(&mut lab, &managed());
-    assert_eq!(Vec::from_iter(plan.steps.iter().map(|one| one.step.object())), [Some(queue_key(ORIGINALS))]);
+    let change_list = request_originals(&mut lab, &managed());
+    assert_eq!(
+        Vec::from_iter(change_list.steps.iter().map(|one| one.step.object())),
+        [Some(queue_key(ORIGINALS))]
+    );
     assert_eq!(lab.diff(&checked(&managed())).missing, [queue_key("orders.retry.0")]);
 }
 
@@ -173,7 +176,7 @@ fn objects_without_markers_are_taken_over_without_drift_after_a_crash_at_any_wri
             let before = lab.world.shape().queues;
             lab.crash(&pipeline, writes, false);
             assert_eq!(lab.drift(&pipeline), [""; 0]);
-            assert!(lab.settle(&pipeline).plan.is_empty());
+            assert!(lab.settle(&pipeline).change_list.is_empty());
             assert_eq!((lab.world.shape().queues, count(&lab, ORIGINALS)), (before, Some(3)));
             assert!(lab.inventory.values().all(|record| record.state == RecordState::Created));
             assert!(is_marked(&lab.world.observed, ORIGINALS));
@@ -188,7 +191,7 @@ fn originals_outlast_the_setting_until_their_queue_is_empty_and_no_replay_runs()
         let mut lab = with_originals(&spec);
         let pipeline = checked(&PipelineSpec { keeps_originals: false, ..spec });
         let kept = lab.settle(&pipeline);
-        assert!(kept.plan.is_empty() && retired_queues::list(&kept, &lab.world.observed).is_empty());
+        assert!(kept.change_list.is_empty() && retired_queues::list(&kept, &lab.world.observed).is_empty());
         assert_eq!(count(&lab, ORIGINALS), Some(3));
 
         lab.world.fill(ORIGINALS, 0);
@@ -197,7 +200,7 @@ fn originals_outlast_the_setting_until_their_queue_is_empty_and_no_replay_runs()
         assert_eq!(count(&lab, ORIGINALS), Some(0));
 
         lab.world.write(&Write::DeleteQueue(replay_lock("orders.dlq"))).unwrap();
-        assert_eq!(deleted(&lab.diff(&pipeline).plan), [], "its emptiness is not proven yet");
+        assert_eq!(deleted(&lab.diff(&pipeline).change_list), [], "its emptiness is not proven yet");
         lab.settle(&pipeline);
         assert_eq!((count(&lab, ORIGINALS), lab.state(&queue_key(ORIGINALS))), (None, None));
     }
@@ -211,12 +214,12 @@ fn queue_of_originals_is_untouched_by_edits_that_recreate_queues() {
     spec.dead_letter.kind = QueueType::Classic;
     spec.source.single_active_consumer = true;
     let pipeline = checked(&spec);
-    lab.consent = lab.diff(&pipeline).plan.pending.map(|pending| pending.hash);
+    lab.consent = lab.diff(&pipeline).change_list.pending.map(|pending| pending.hash);
     assert!(lab.consent.is_some());
     for _ in 0..30 {
         lab.round(&pipeline, |_, _| {});
     }
-    assert!(lab.diff(&pipeline).plan.is_empty());
+    assert!(lab.diff(&pipeline).change_list.is_empty());
     let kinds = ["orders.dlq", ORIGINALS].map(|name| lab.world.observed.queues[name].kind);
     assert_eq!(kinds, [QueueType::Classic, QueueType::Quorum]);
     assert_eq!([count(&lab, ORIGINALS), count(&lab, ERRORS)], [Some(3), Some(200)]);
@@ -226,7 +229,7 @@ fn queue_of_originals_is_untouched_by_edits_that_recreate_queues() {
 fn samples_delay_no_edit() {
     let mut lab = applied(&managed());
     lab.world.fill(ERRORS, 200);
-    assert!(lab.settle(&checked(&orders())).plan.is_empty());
+    assert!(lab.settle(&checked(&orders())).change_list.is_empty());
     assert_eq!(lab.world.shape(), applied(&orders()).world.shape());
 }
 
@@ -237,8 +240,8 @@ fn deletion_waits_for_originals_but_not_for_samples() {
             let is_taken_over = is_marked(&lab.world.observed, ORIGINALS);
             let awaited = queues_to_prove(&lab);
             assert!(awaited.contains(&ORIGINALS.to_owned()) && !awaited.contains(&ERRORS.to_owned()));
-            let plan = lab.removal(false, |removal| removal.delete());
-            lab.world.apply(&plan);
+            let change_list = lab.removal(false, |removal| removal.delete());
+            lab.world.apply(&change_list);
             let observed = &lab.world.observed;
             assert!(!observed.queues.contains_key(ORIGINALS));
             assert!(!observed.exchanges.contains_key("orders.return.replay"));
@@ -255,7 +258,7 @@ fn users_queue_with_the_name_of_the_originals_is_never_marked_or_deleted() {
         let mut lab = with_originals(&spec);
         lab.world.write(&Write::DeleteQueue(ORIGINALS.to_owned())).unwrap();
         declare_queue(&mut lab, ORIGINALS);
-        assert!(lab.settle(&checked(&spec)).plan.is_empty());
+        assert!(lab.settle(&checked(&spec)).change_list.is_empty());
         assert!(!is_marked(&lab.world.observed, ORIGINALS));
         assert!(!deleted(&lab.removal(false, |removal| removal.delete())).contains(&queue_key(ORIGINALS)));
     }
@@ -269,7 +272,7 @@ fn recreated_pipeline_takes_over_the_originals() {
         lab.applied = None;
         let mut successor = checked(&spec);
         successor.identity.uid = "another".to_owned();
-        assert!(lab.settle(&successor).plan.is_empty());
+        assert!(lab.settle(&successor).change_list.is_empty());
         assert_eq!(lab.state(&queue_key(ORIGINALS)), Some(RecordState::Created));
         assert_eq!(count(&lab, ORIGINALS), Some(3));
     }
@@ -288,6 +291,6 @@ fn policies_and_outages_of_auxiliary_queues_do_not_affect_the_pipeline() {
 
     let comparison = lab.diff(&pipeline);
 
-    assert!(comparison.plan.is_empty(), "{}", comparison.plan);
+    assert!(comparison.change_list.is_empty(), "{}", comparison.change_list);
     assert_eq!(at_most_once_queues(&comparison.desired, &lab.world.observed), [""; 0]);
 }

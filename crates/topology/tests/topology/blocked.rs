@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use redrive_testkit::lab::{Lab, checked, orders};
 use redrive_testkit::world::Write;
+use redrive_topology::change_list::{BlockedBy, ChangeList, Step};
 use redrive_topology::model::{ApplyTo, Destination, Exchange, ObjectKey, Policy, Queue, QueueType};
 use redrive_topology::names::replay_lock;
 use redrive_topology::observed::Leaderless::{self, NeverElected, NotConfigured, NotStarted, Undecided};
 use redrive_topology::ownership::{RecordState, marker};
-use redrive_topology::plan::{BlockedBy, Plan, Step};
 use redrive_topology::spec::{Delays, Identity, Mode, PipelineSpec, SourceOwnership};
 use rstest::rstest;
 
@@ -26,15 +26,15 @@ fn bare(name: &str) -> Write {
     Write::PutQueue(Queue { name: name.into(), kind: QueueType::Quorum, arguments })
 }
 
-fn leads_to(plan: &Plan, name: &str) -> bool {
-    plan.steps.iter().any(|planned| planned.step.target().is_some_and(|target| target.name() == name))
+fn leads_to(change_list: &ChangeList, name: &str) -> bool {
+    change_list.steps.iter().any(|planned| planned.step.target().is_some_and(|target| target.name() == name))
 }
 
 /// Runs three rounds, and checks that the pipeline is blocked and that no step routes to the object.
 fn assert_avoids(lab: &mut Lab, spec: &PipelineSpec, name: &str) {
     for _ in 0..3 {
-        let plan = lab.round(&checked(spec), |_, _| {}).plan;
-        assert!(!plan.blocked.is_empty() && !leads_to(&plan, name), "{plan}");
+        let change_list = lab.round(&checked(spec), |_, _| {}).change_list;
+        assert!(!change_list.blocked.is_empty() && !leads_to(&change_list, name), "{change_list}");
     }
 }
 
@@ -88,12 +88,12 @@ fn recreation_completes_although_a_policy_blocks_its_queue(
     let policy = Policy { name: "p".into(), pattern, apply_to: ApplyTo::Queues, priority: 0, definition };
     lab.world.observed.operator_policies = Some(vec![policy]);
     let edited = checked(&with(edit));
-    lab.consent = lab.diff(&edited).plan.pending.map(|pending| pending.hash);
+    lab.consent = lab.diff(&edited).change_list.pending.map(|pending| pending.hash);
     for _ in 0..30 {
         lab.round(&edited, |_, _| {});
     }
-    let plan = lab.diff(&edited).plan;
-    assert!(plan.steps.is_empty() && plan.draining.is_empty(), "{plan}");
+    let change_list = lab.diff(&edited).change_list;
+    assert!(change_list.steps.is_empty() && change_list.draining.is_empty(), "{change_list}");
     let queues = &lab.world.observed.queues;
     assert!(queues.contains_key(queue) && !queues.keys().any(|name| name.ends_with(".moving")), "{queues:?}");
 }
@@ -118,8 +118,8 @@ fn a_foreign_length_limit_blocks_only_if_it_can_lose_messages(
         definition,
     };
     lab.world.observed.operator_policies = Some(vec![policy]);
-    let plan = lab.diff(&retries(after)).plan;
-    assert_eq!(!plan.blocked.is_empty(), is_blocked, "{plan}");
+    let change_list = lab.diff(&retries(after)).change_list;
+    assert_eq!(!change_list.blocked.is_empty(), is_blocked, "{change_list}");
 }
 
 /// A pipeline whose queue was deleted, and whose repair was interrupted before the marker.
@@ -139,15 +139,15 @@ fn an_own_queue_without_a_leader_is_recreated(
     let (mut lab, pipeline) = (interrupted_repair(queue), checked(&orders()));
     assert!(lab.diff(&pipeline).queues_to_verify(&lab.world.observed, &BTreeSet::new()).contains(queue));
     lab.world.observed.leaderless.insert(queue.into(), state);
-    let first = lab.round(&pipeline, |_, _| {}).plan;
+    let first = lab.round(&pipeline, |_, _| {}).change_list;
     assert!(first.steps.is_empty() && first.blocked[0].by.may_recover(), "one check is no proof: {first}");
-    let second = lab.round(&pipeline, |_, _| {}).plan;
+    let second = lab.round(&pipeline, |_, _| {}).change_list;
     assert_eq!(
         second.steps.iter().map(|planned| &planned.step).collect::<Vec<_>>(),
         [&Step::DeleteQueue(queue.into())]
     );
     lab.world.observed.leaderless.clear();
-    assert!(lab.settle(&pipeline).plan.is_empty());
+    assert!(lab.settle(&pipeline).change_list.is_empty());
     assert_eq!(lab.state(&ObjectKey::Queue(queue.into())), Some(RecordState::Created));
 }
 
@@ -165,10 +165,10 @@ fn leaderless_queue_is_kept_if_it_is_adopted_or_may_hold_messages(
     lab.inventory.get_mut(&ObjectKey::Queue(DLQ.into())).unwrap().state = record;
     lab.world.observed.leaderless.insert(DLQ.into(), state);
     lab.proven_empty.insert(DLQ.into());
-    let plan = lab.diff(&pipeline).plan;
-    assert!(plan.steps.is_empty() && plan.draining.is_empty(), "{plan}");
+    let change_list = lab.diff(&pipeline).change_list;
+    assert!(change_list.steps.is_empty() && change_list.draining.is_empty(), "{change_list}");
     assert_eq!(
-        plan.blocked[0].by,
+        change_list.blocked[0].by,
         if state == Undecided { BlockedBy::Unavailable } else { BlockedBy::Leaderless }
     );
 }
@@ -184,10 +184,10 @@ fn queues_in_use_are_verified_only_while_dead_letters_are_stuck_or_moved() {
 
     let renamed = with(|spec| spec.dead_letter.template = "{queue}.failed".into());
     lab.world.observed.queues.get_mut(DLQ).unwrap().totals.messages = Some(5);
-    assert_eq!(lab.settle(&checked(&renamed)).plan.moves.len(), 1);
+    assert_eq!(lab.settle(&checked(&renamed)).change_list.moves.len(), 1);
     assert_eq!(verified(&lab, &renamed, ""), ["orders.failed".to_owned()].into());
     lab.world.observed.leaderless.insert("orders.failed".into(), NeverElected);
-    assert_eq!(lab.diff(&checked(&renamed)).plan.moves, []);
+    assert_eq!(lab.diff(&checked(&renamed)).change_list.moves, []);
 }
 
 #[test]
@@ -197,8 +197,8 @@ fn routing_whose_declaration_was_interrupted_is_no_conflict_once_the_status_is_l
         let mut lab = Lab::with(NEW, &checked(&orders()));
         lab.crash(&edited, writes, false);
         (lab.inventory, lab.applied) = ([].into(), None);
-        let plan = lab.settle(&edited).plan;
-        assert!(plan.is_empty(), "after {writes} writes: {plan}");
+        let change_list = lab.settle(&edited).change_list;
+        assert!(change_list.is_empty(), "after {writes} writes: {change_list}");
     }
 }
 
@@ -220,9 +220,9 @@ fn a_temporary_queue_without_a_leader_is_recreated_once_the_status_is_lost() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.crash(&edited, 1, false);
     (lab.inventory, lab.applied) = ([].into(), None);
-    assert_eq!(lab.diff(&edited).plan.blocked, []);
+    assert_eq!(lab.diff(&edited).change_list.blocked, []);
     lab.world.observed.leaderless.insert("orders.dlq.moving".into(), NotStarted);
-    assert_eq!(lab.diff(&edited).plan.draining, ["orders.dlq.moving"]);
+    assert_eq!(lab.diff(&edited).change_list.draining, ["orders.dlq.moving"]);
 }
 
 #[rstest]
@@ -237,8 +237,8 @@ fn an_interrupted_edit_survives_the_loss_of_all_markers(#[values(false, true)] i
         if is_reverted {
             lab.settle(&checked(&orders()));
         }
-        let plan = lab.settle(&edited).plan;
-        assert!(plan.is_empty(), "after {writes} writes: {plan}");
+        let change_list = lab.settle(&edited).change_list;
+        assert!(change_list.is_empty(), "after {writes} writes: {change_list}");
     }
 }
 
@@ -274,7 +274,7 @@ fn one_marker_of_a_deleted_predecessor_is_no_takeover() {
     let predecessor = Identity { uid: "deleted".into(), ..pipeline.identity.clone() };
     lab.world.write(&Write::Unbind(marker(&pipeline.identity, queue.clone()))).unwrap();
     lab.world.write(&Write::Bind(marker(&predecessor, queue.clone()))).unwrap();
-    assert!(lab.settle(&pipeline).plan.is_empty());
+    assert!(lab.settle(&pipeline).change_list.is_empty());
     assert!(lab.world.observed.has_binding(&marker(&pipeline.identity, queue)));
 }
 
@@ -285,7 +285,7 @@ fn obsolete_queue_is_kept_while_a_replay_locks_it() {
     lab.proven_empty.insert(queue.into());
     let deletes = |lab: &Lab| {
         lab.diff(&checked(&orders()))
-            .plan
+            .change_list
             .steps
             .iter()
             .any(|planned| planned.step.deleted() == Some(Destination::Queue(queue.into()).key()))
@@ -300,7 +300,7 @@ fn policy_is_unused_only_if_its_queue_does_not_exist() {
     let limited = |limit| checked(&with(|spec| spec.dead_letter.max_length = limit));
     let unused = |lab: &Lab, limit| {
         lab.diff(&limited(limit))
-            .plan
+            .change_list
             .find_unused_policies(&lab.world.observed)
             .iter()
             .any(|name| name.ends_with(":dlq"))
@@ -348,7 +348,7 @@ fn an_interrupted_deletion_is_finished_even_if_the_queue_is_wanted_again(
     lab.round(&pipeline, |_, _| {});
     assert!(!lab.world.observed.queues.contains_key(queue));
     lab.world.observed.leaderless.clear();
-    assert!(lab.settle(&pipeline).plan.is_empty());
+    assert!(lab.settle(&pipeline).change_list.is_empty());
     assert_eq!(lab.world.observed.queues.contains_key(queue), is_wanted);
 }
 

@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use redrive_testkit::lab;
 use redrive_testkit::lab::{Lab, checked, identity, orders};
 use redrive_testkit::world::Write;
+use redrive_topology::change_list::{BlockedBy, Step};
 use redrive_topology::desired;
 use redrive_topology::desired::Generations;
 use redrive_topology::effective::{PolicyIndex, Subject};
 use redrive_topology::model::{ApplyTo, Arg, Args, Binding, Exchange, Policy, Queue, QueueType};
 use redrive_topology::names::exact_pattern;
 use redrive_topology::ownership::{is_policy_of, policy_name};
-use redrive_topology::plan::{BlockedBy, Step};
 use redrive_topology::spec::{
     BindingSpec, Delays, ExchangeSpec, Identity, JitterSpec, Mode, PipelineSpec, QuarantineSpec, SettingsSpec,
 };
@@ -28,13 +28,16 @@ fn with(change: impl FnOnce(&mut PipelineSpec)) -> PipelineSpec {
 
 /// The obstacles of a spec, each with its kind and object.
 fn blocked(lab: &Lab, spec: &PipelineSpec) -> Vec<(BlockedBy, String)> {
-    let blocked = lab.diff(&checked(spec)).plan.blocked;
+    let blocked = lab.diff(&checked(spec)).change_list.blocked;
     blocked.into_iter().map(|found| (found.by, found.object)).collect()
 }
 
 fn deletes(lab: &Lab, spec: &PipelineSpec) -> bool {
-    let plan = lab.diff(&checked(spec)).plan;
-    plan.steps.iter().any(|planned| matches!(planned.step, Step::DeleteQueue(_) | Step::DeleteExchange(_)))
+    let change_list = lab.diff(&checked(spec)).change_list;
+    change_list
+        .steps
+        .iter()
+        .any(|planned| matches!(planned.step, Step::DeleteQueue(_) | Step::DeleteExchange(_)))
 }
 
 /// IMM-07, DEL-08: durable, auto-delete and exclusive are compared like arguments.
@@ -53,7 +56,11 @@ fn transient_queue_is_a_mismatch_and_is_not_deleted() {
             _ => queue.exclusive = true,
         }
         assert_eq!(blocked(&lab, &orders()), [(BlockedBy::ArgumentMismatch, "queue orders.dlq".into())]);
-        assert!(lab.plan(&checked(&orders())).contains(text), "{}", lab.plan(&checked(&orders())));
+        assert!(
+            lab.change_list(&checked(&orders())).contains(text),
+            "{}",
+            lab.change_list(&checked(&orders()))
+        );
         assert!(!deletes(&lab, &orders()));
     }
 }
@@ -70,7 +77,7 @@ fn a_queue_of_another_type_is_a_mismatch_though_all_arguments_are_equal() {
     let mut lab = Lab::with(NEW, &checked(&spec));
     lab.world.observed.queues.get_mut("orders.retry.0").expect("a tier").kind = QueueType::Classic;
     assert_eq!(blocked(&lab, &spec), [(BlockedBy::ArgumentMismatch, "queue orders.retry.0".into())]);
-    assert!(lab.plan(&checked(&spec)).contains("x-queue-type is classic instead of quorum"));
+    assert!(lab.change_list(&checked(&spec)).contains("x-queue-type is classic instead of quorum"));
     assert!(!deletes(&lab, &spec));
 }
 
@@ -81,8 +88,8 @@ fn transient_exchange_of_an_application_gets_advice_that_works() {
     exchange.durable = false;
     let mut lab = Lab::new(NEW);
     lab.world.observed.exchanges.insert("orders.exchange".into(), exchange);
-    let plan = lab.plan(&checked(&orders()));
-    assert!(plan.contains("leave out source.exchange and keep source.bindings"), "{plan}");
+    let change_list = lab.change_list(&checked(&orders()));
+    assert!(change_list.contains("leave out source.exchange and keep source.bindings"), "{change_list}");
     assert_eq!(blocked(&lab, &with(|spec| spec.source.exchange = None)), []);
 }
 
@@ -113,7 +120,7 @@ fn exchange_with_other_settings_is_reported_and_not_deleted() {
             _ => (BlockedBy::ArgumentMismatch, "exchange orders.exchange"),
         };
         assert_eq!(blocked(&lab, &spec), [(by, object.into())]);
-        assert!(lab.plan(&checked(&spec)).contains(text), "{}", lab.plan(&checked(&spec)));
+        assert!(lab.change_list(&checked(&spec)).contains(text), "{}", lab.change_list(&checked(&spec)));
         assert!(!deletes(&lab, &spec));
     }
 }
@@ -330,7 +337,7 @@ fn queue_type_is_always_declared_and_an_injected_type_is_no_drift() {
     }
     // An observed queue stores its type separately from its arguments, injected or not.
     assert!(lab.world.observed.queues.values().all(|queue| !queue.arguments.contains_key("x-queue-type")));
-    assert!(lab.settle(&pipeline).plan.is_empty());
+    assert!(lab.settle(&pipeline).change_list.is_empty());
 }
 
 /// T-2: the exchange is deleted and declared again by hand, without any binding.
@@ -353,7 +360,7 @@ fn redeclared_exchange_gets_its_bindings_back() {
     for write in [Write::DeleteExchange("orders.exchange".into()), Write::PutExchange(bare)] {
         lab.world.write(&write).expect("the write is taken");
     }
-    assert!(bindings(&lab).is_empty() && !lab.diff(&pipeline).plan.is_empty());
+    assert!(bindings(&lab).is_empty() && !lab.diff(&pipeline).change_list.is_empty());
     lab.settle(&pipeline);
     assert_eq!(bindings(&lab), before);
 }
@@ -379,7 +386,7 @@ fn dead_letter_queues_have_no_dead_letter_exchange_or_ttl() {
         definition: [("dead-letter-exchange".to_owned(), "".into()), ("message-ttl".to_owned(), 200.into())]
             .into(),
     });
-    let found = lab.diff(&checked(&orders())).plan.blocked;
+    let found = lab.diff(&checked(&orders())).change_list.blocked;
     assert_eq!(found.len(), 2, "{found:?}");
     assert!(found.iter().all(|found| found.by == BlockedBy::PolicyShadowed));
 }
@@ -396,7 +403,7 @@ fn number_written_as_string_or_float_is_a_mismatch() {
         let queue = lab.world.observed.queues.get_mut("orders.retry.0").expect("a tier");
         queue.arguments.insert("x-message-ttl".into(), value);
         assert_eq!(blocked(&lab, &spec), [(BlockedBy::ArgumentMismatch, "queue orders.retry.0".into())]);
-        assert!(lab.plan(&checked(&spec)).contains(text), "{}", lab.plan(&checked(&spec)));
+        assert!(lab.change_list(&checked(&spec)).contains(text), "{}", lab.change_list(&checked(&spec)));
     }
 }
 

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use redrive_testkit::lab::{Lab, checked, orders};
+use redrive_topology::change_list::Step;
 use redrive_topology::changes::{BrokerChange, OwnWrites, PipelineObjects};
 use redrive_topology::model::{Args, Binding, Destination};
 use redrive_topology::names::OWNER_EXCHANGE;
-use redrive_topology::plan::Step;
 
 const NEW: (u32, u32, u32) = (4, 3, 6);
 
@@ -88,10 +88,10 @@ fn each_step_of_a_plan_is_recognized_once_as_an_own_write() {
     spec.dead_letter.retention = Some(86_400_000);
     let pipeline = checked(&spec);
     let lab = Lab::new(NEW);
-    let plan = lab.diff(&pipeline).plan;
+    let change_list = lab.diff(&pipeline).change_list;
     let mut own = OwnWrites::default();
-    let steps: Vec<Step> = plan.steps.iter().map(|planned| planned.step.clone()).collect();
-    assert!(steps.len() > 20, "{plan}");
+    let steps: Vec<Step> = change_list.steps.iter().map(|planned| planned.step.clone()).collect();
+    assert!(steps.len() > 20, "{change_list}");
     for step in &steps {
         own.expect(&BrokerChange::of(step), Duration::ZERO);
     }

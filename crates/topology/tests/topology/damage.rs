@@ -144,10 +144,10 @@ fn manual_damage_is_reported_and_repaired_without_worsening_a_route() {
                 bench.lab.world.write(&write).expect("damage");
             }
         }
-        let plan = bench.lab.diff(&pipeline).plan;
+        let change_list = bench.lab.diff(&pipeline).change_list;
         let found = bench.lab.drift(&pipeline);
-        let same = plan.steps.is_empty() == found.is_empty();
-        assert!(same, "nothing is repaired in silence, or told and not repaired: {found:#?}\n{plan}");
+        let same = change_list.steps.is_empty() == found.is_empty();
+        assert!(same, "nothing is repaired in silence, or told and not repaired: {found:#?}\n{change_list}");
         bench.settle(&pipeline, &[], Watch::Repair);
     });
 }
@@ -169,13 +169,13 @@ fn an_edit_of_a_damaged_pipeline_ends_in_the_wanted_topology() {
             bench.fill(0);
             let diff = bench.lab.round(&second, |_, _| {});
             assert_allowed(&diff, &second, Watch::Repair);
-            if diff.plan.steps.is_empty() && bench.lab.proven_empty.is_empty() {
-                if diff.plan.blocked.is_empty() {
+            if diff.change_list.steps.is_empty() && bench.lab.proven_empty.is_empty() {
+                if diff.change_list.blocked.is_empty() {
                     bench.assert_settled(&second, &diff);
                 }
                 return;
             }
         }
-        panic!("does not settle:\n{}", bench.lab.plan(&second));
+        panic!("does not settle:\n{}", bench.lab.change_list(&second));
     });
 }

@@ -145,7 +145,7 @@ fn replaced_object_without_generations_blocks_instead_of_being_drift() {
     for (writes, object) in replaced {
         let mut lab = lab();
         write(&mut lab, &writes);
-        let blocked = lab.diff(&checked(&spec())).plan.blocked;
+        let blocked = lab.diff(&checked(&spec())).change_list.blocked;
         assert!(blocked.iter().any(|blocked| blocked.object == object), "{object}: {blocked:?}");
         let found = lab.drift(&checked(&spec()));
         assert!(found.iter().all(|found| !found.starts_with(&format!("{object} "))), "{found:?}");
@@ -302,7 +302,7 @@ fn an_external_source_that_was_declared_again_is_one_finding() {
     assert_eq!(lab.drift(&checked(&spec)), [""; 0]);
     write(&mut lab, &[Write::DeleteQueue("orders".into())]);
     assert_eq!(lab.drift(&checked(&spec)), [""; 0], "its application's to declare: the plan is blocked");
-    assert_eq!(lab.diff(&checked(&spec)).plan.blocked[0].object, "queue orders");
+    assert_eq!(lab.diff(&checked(&spec)).change_list.blocked[0].object, "queue orders");
     write(&mut lab, &[Write::PutQueue(source())]);
     assert_eq!(
         lab.drift(&checked(&spec)),

@@ -170,7 +170,7 @@ fn imported_pipeline_adopts_the_topology_unchanged() {
         lab.adopt = true;
         let before = lab.world.shape();
         let after_look = lab.settle(&found.pipeline);
-        assert!(after_look.plan.is_empty());
+        assert!(after_look.change_list.is_empty());
         // Mode Application without delays can be imported as mode None, which adds the exchange for failure reports.
         let added = (found.pipeline.spec.mode != spec.mode).then(|| pipeline.names().failed());
         let is_compared = |exchange: &String| exchange != "redrive.owner" && Some(exchange) != added.as_ref();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use redrive_testkit::lab::{Lab, checked, identity, orders};
 use redrive_testkit::world::{World, Write};
+use redrive_topology::change_list::{BlockedBy, ChangeList, Step};
 use redrive_topology::model::{
     ApplyTo, Args, Binding, Destination, Exchange, ObjectKey, Policy, Queue, QueueType,
 };
@@ -12,7 +13,6 @@ use redrive_topology::ownership::{
     MarkerOwnership, QueueClaim, RecordState, adopted_marker, marker, marker_ownership, owner_exchange,
     owner_of, winner,
 };
-use redrive_topology::plan::{BlockedBy, Plan, Step};
 use redrive_topology::spec::{Delays, ExchangeSpec, Identity, PipelineSpec, SourceOwnership};
 use redrive_topology::validate::validate;
 
@@ -51,7 +51,7 @@ fn write(lab: &mut Lab, write: &Write) {
 }
 
 fn blocked(lab: &Lab, spec: &PipelineSpec) -> Vec<(BlockedBy, String)> {
-    let blocked = lab.diff(&checked(spec)).plan.blocked;
+    let blocked = lab.diff(&checked(spec)).change_list.blocked;
     blocked.into_iter().map(|found| (found.by, found.object)).collect()
 }
 
@@ -114,7 +114,7 @@ fn a_resource_that_was_recreated_takes_its_objects_over() {
     let anew = Identity { uid: "uid-2".into(), ..identity("orders") };
     let pipeline = validate(anew.clone(), orders()).expect("a pipeline");
     let diff = lab.settle(&pipeline);
-    assert_eq!(diff.plan.blocked, []);
+    assert_eq!(diff.change_list.blocked, []);
     let stands = marker_ownership(&lab.world.observed, &queue("orders.dlq"), &anew);
     assert_eq!(stands, MarkerOwnership::Owned { adopted: false, others: vec![] });
 }
@@ -131,8 +131,8 @@ fn adopted_object_stays_adopted_when_the_status_is_lost() {
     lab.settle(&pipeline);
     let key = ObjectKey::Exchange("orders.exchange".into());
     assert_eq!(lab.state(&key), Some(RecordState::Adopted));
-    let plan = lab.removal(false, |removal| removal.delete());
-    assert!(!plan.steps.iter().any(|p| p.step == Step::DeleteExchange("orders.exchange".into())));
+    let change_list = lab.removal(false, |removal| removal.delete());
+    assert!(!change_list.steps.iter().any(|p| p.step == Step::DeleteExchange("orders.exchange".into())));
 }
 
 #[test]
@@ -164,8 +164,8 @@ fn second_owner_of_a_queue_blocks_only_a_pipeline_that_has_not_recorded_it() {
     let mut lab = Lab::with(NEW, &pipeline);
     write(&mut lab, &Write::Bind(marker(&identity("billing"), queue("orders.dlq"))));
     assert_eq!(blocked(&lab, &orders()), [], "who has recorded it keeps it");
-    let plan = lab.removal(false, |removal| removal.delete());
-    assert!(!plan.to_string().contains("- queue    orders.dlq"), "and deletes only what is its own");
+    let change_list = lab.removal(false, |removal| removal.delete());
+    assert!(!change_list.to_string().contains("- queue    orders.dlq"), "and deletes only what is its own");
     lab.inventory.clear();
     assert_eq!(blocked(&lab, &orders()), [(BlockedBy::Conflict, "queue orders.dlq".into())]);
 }
@@ -186,9 +186,9 @@ fn two_pipelines() -> (Lab, Lab) {
 fn shared_exchange_is_kept_for_its_remaining_owner() {
     let (mut first, second) = two_pipelines();
     first.world = second.world.clone();
-    let plan = first.removal(false, |removal| removal.delete());
-    assert!(!plan.to_string().contains("- exchange orders.exchange"), "{plan}");
-    first.world.apply(&plan);
+    let change_list = first.removal(false, |removal| removal.delete());
+    assert!(!change_list.to_string().contains("- exchange orders.exchange"), "{change_list}");
+    first.world.apply(&change_list);
     let us = identity("billing");
     let stands = marker_ownership(&first.world.observed, &exchange("orders.exchange"), &us);
     assert_eq!(stands, MarkerOwnership::Owned { adopted: false, others: vec![] });
@@ -204,11 +204,13 @@ fn exchange_of_another_pipeline_with_other_settings_is_a_conflict() {
     let pipeline = validate(identity("billing"), spec).expect("a pipeline");
     let mut second = Lab::new(NEW);
     second.world = first.world;
-    let plan = second.diff(&pipeline).plan;
-    assert!(plan.steps.is_empty());
+    let change_list = second.diff(&pipeline).change_list;
+    assert!(change_list.steps.is_empty());
     assert!(
-        plan.to_string().contains("belongs to shop/orders as well, and type is topic instead of direct"),
-        "{plan}"
+        change_list
+            .to_string()
+            .contains("belongs to shop/orders as well, and type is topic instead of direct"),
+        "{change_list}"
     );
 }
 
@@ -229,8 +231,8 @@ fn exchange_adopted_by_its_first_owner_is_adopted_by_the_second() {
 // Removal guards
 
 fn deletes_exchange(lab: &Lab, name: &str) -> bool {
-    let plan = lab.removal(false, |removal| removal.delete());
-    plan.steps.iter().any(|planned| planned.step == Step::DeleteExchange(name.into()))
+    let change_list = lab.removal(false, |removal| removal.delete());
+    change_list.steps.iter().any(|planned| planned.step == Step::DeleteExchange(name.into()))
 }
 
 #[test]
@@ -279,7 +281,7 @@ fn obsolete_queue_is_kept_until_it_is_proven_empty_and_unreachable() {
     lab.round(&shorter, |_, _| {});
     lab.round(&shorter, |_, _| {});
     let proven: BTreeSet<String> = ["orders.retry.1".to_owned()].into();
-    let deletes = |lab: &Lab| lab.plan(&shorter).contains("- queue    orders.retry.1");
+    let deletes = |lab: &Lab| lab.change_list(&shorter).contains("- queue    orders.retry.1");
     lab.proven_empty = proven.clone();
     assert!(deletes(&lab));
     let mut unproven = lab.clone();
@@ -309,7 +311,7 @@ fn unavailable_queue_is_neither_forgotten_nor_treated_as_empty() {
     let _ = lab.removal(false, |removal| {
         assert!(!removal.queues().contains(&"orders.dlq"), "not seen to be ours");
         assert!(removal.queues_to_prove().contains(&"orders.dlq"));
-        Plan::default()
+        ChangeList::default()
     });
     // An unavailable obsolete queue keeps draining.
     let shorter = checked(&with(|spec| spec.delays = Delays::List(vec![5_000])));
@@ -318,8 +320,8 @@ fn unavailable_queue_is_neither_forgotten_nor_treated_as_empty() {
     lab.round(&shorter, |_, _| {});
     hide(&mut lab, "orders.retry.1");
     lab.proven_empty = ["orders.retry.1".to_owned()].into();
-    let plan = lab.diff(&shorter).plan;
-    assert!(plan.draining.contains(&"orders.retry.1".to_owned()), "{plan}");
+    let change_list = lab.diff(&shorter).change_list;
+    assert!(change_list.draining.contains(&"orders.retry.1".to_owned()), "{change_list}");
     assert!(lab.diff(&shorter).forgotten.is_empty());
 }
 
@@ -348,9 +350,9 @@ fn adopted_bindings_are_released_and_not_deleted() {
 fn rebind_restores_the_bindings_that_a_removal_deleted() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     let before = lab.world.shape();
-    let plan = lab.removal(false, |removal| removal.unbind());
-    lab.world.apply(&plan);
-    let plan = lab.removal(false, |removal| removal.rebind());
-    lab.world.apply(&plan);
+    let change_list = lab.removal(false, |removal| removal.unbind());
+    lab.world.apply(&change_list);
+    let change_list = lab.removal(false, |removal| removal.rebind());
+    lab.world.apply(&change_list);
     assert_eq!(lab.world.shape(), before);
 }

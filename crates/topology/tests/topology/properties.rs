@@ -11,9 +11,9 @@ use redrive_testkit::lab::{Lab, checked};
 use redrive_testkit::specs::{Fixed, edits, fixed, spec, version};
 use redrive_testkit::ways::{assert_right, deaths, live_numbers, ways as ways_of};
 use redrive_testkit::world::{Write, mix, writes};
+use redrive_topology::change_list::{BlockedBy, Step};
 use redrive_topology::model::Destination;
 use redrive_topology::ownership::marker;
-use redrive_topology::plan::{BlockedBy, Step};
 use redrive_topology::spec::{DeadLetterSpec, PipelineSpec, SourceOwnership};
 use redrive_topology::validate::{Pipeline, validate};
 
@@ -69,8 +69,13 @@ fn operator_killed_at_any_write_reaches_the_same_topology() {
             }
             let mut whole = start.clone();
             whole.settle(pipeline);
-            let count: usize =
-                start.diff(pipeline).plan.steps.iter().map(|planned| writes(&planned.step).len()).sum();
+            let count: usize = start
+                .diff(pipeline)
+                .change_list
+                .steps
+                .iter()
+                .map(|planned| writes(&planned.step).len())
+                .sum();
             for turn in 0..4_u64 {
                 let at = usize::try_from(mix(seed, turn) % (count as u64 + 1)).expect("small");
                 let mut killed = start.clone();
@@ -115,7 +120,7 @@ fn lost_inventory_is_recovered_from_the_markers() {
         bench.know(&second);
         bench.lab.inventory.clear();
         let diff = bench.rounds(&second, &[&first], Watch::Edit);
-        if diff.plan.blocked.is_empty() {
+        if diff.change_list.blocked.is_empty() {
             let numbers = live_numbers(&bench.lab.world, &second, &bench.ever);
             assert_right(&bench.lab.world, &second, &deaths(&[&second], &numbers));
             bench.assert_foreign_untouched();
@@ -131,14 +136,14 @@ fn removal_deletes_exactly_the_owned_objects_in_any_step_order() {
         let pipeline = checked(&specs[0]);
         bench.settle(&pipeline, &[], Watch::Edit);
         let lab = &mut bench.lab;
-        let plan = lab.removal(false, |removal| removal.delete());
+        let change_list = lab.removal(false, |removal| removal.delete());
         let deaths = deaths(&[&pipeline], &BTreeSet::new());
         let before = ways_of(&lab.world, &pipeline, &deaths);
         let goes = Step::DeleteQueue("orders".to_owned());
-        let stays = plan.steps.iter().all(|planned| planned.step != goes);
+        let stays = change_list.steps.iter().all(|planned| planned.step != goes);
         assert!(stays || fixed.ownership != SourceOwnership::External);
         let mut let_go = false;
-        for planned in lab.steps(&plan) {
+        for planned in lab.steps(&change_list) {
             lab.world.run(&planned.step);
             let_go |= stays && matches!(&planned.step, Step::ClearPolicy(name) if name.ends_with(":source"));
             for (death, fates) in ways_of(&lab.world, &pipeline, &deaths) {
@@ -163,15 +168,15 @@ fn interrupted_removal_continues_where_it_stopped() {
         let pipeline = checked(&specs[0]);
         bench.settle(&pipeline, &[], Watch::Edit);
         for turn in 0..3 {
-            let plan = bench.lab.removal(false, |removal| removal.delete());
-            let count = plan.steps.len() as u64 + 1;
+            let change_list = bench.lab.removal(false, |removal| removal.delete());
+            let count = change_list.steps.len() as u64 + 1;
             let at = usize::try_from(mix(seed, turn) % count).expect("small");
-            for planned in bench.lab.steps(&plan).into_iter().take(at) {
+            for planned in bench.lab.steps(&change_list).into_iter().take(at) {
                 bench.lab.world.run(&planned.step);
             }
         }
-        let plan = bench.lab.removal(false, |removal| removal.delete());
-        bench.lab.world.apply(&plan);
+        let change_list = bench.lab.removal(false, |removal| removal.delete());
+        bench.lab.world.apply(&change_list);
         assert_eq!(bench.lab.world.shape(), bench.foreign.shape());
     });
 }
@@ -200,10 +205,14 @@ fn a_conflict_writes_nothing_at_all() {
                 lab.world.write(&Write::Bind(mark)).expect("a foreign marker");
             }
             let diff = lab.diff(&pipeline);
-            assert!(diff.plan.blocked.iter().any(|b| b.by == BlockedBy::Conflict), "{}", diff.plan);
-            assert_eq!((diff.plan.steps.len(), diff.inventory), (0, lab.inventory.clone()));
+            assert!(
+                diff.change_list.blocked.iter().any(|b| b.by == BlockedBy::Conflict),
+                "{}",
+                diff.change_list
+            );
+            assert_eq!((diff.change_list.steps.len(), diff.inventory), (0, lab.inventory.clone()));
             lab.adopt = true;
-            let adopted = lab.diff(&pipeline).plan;
+            let adopted = lab.diff(&pipeline).change_list;
             assert_eq!(adopted.steps.is_empty(), marked, "only what nobody owns is adopted:\n{adopted}");
         }
     });
@@ -226,10 +235,10 @@ fn names_of(spec: &PipelineSpec) -> BTreeMap<String, usize> {
         for policy in &diff.desired.policies {
             assert!(policy.policy.pattern.len() <= 1_024 && policy.policy.name.len() <= 255);
         }
-        lab.world.apply(&diff.plan);
+        lab.world.apply(&diff.change_list);
         lab.inventory = diff.inventory;
     }
-    assert!(lab.diff(&pipeline).plan.is_empty(), "{}", lab.plan(&pipeline));
+    assert!(lab.diff(&pipeline).change_list.is_empty(), "{}", lab.change_list(&pipeline));
     seen
 }
 

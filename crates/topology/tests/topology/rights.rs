@@ -83,7 +83,7 @@ fn grant_for_the_names_in_a_spec_covers_all_derived_names() {
                 for name in names_of(&diff.desired) {
                     assert!(reach.covers(&name), "{name} is beyond {reach:?} of {spec:?}");
                 }
-                lab.world.apply(&diff.plan);
+                lab.world.apply(&diff.change_list);
                 lab.inventory = diff.inventory;
             }
             for name in lab.world.observed.queues.keys().chain(lab.world.observed.exchanges.keys()) {

@@ -2,9 +2,9 @@
 
 use redrive_testkit::lab::{Lab, checked, facts, orders};
 use redrive_testkit::world::Write;
+use redrive_topology::change_list::BlockedBy;
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, delivery_limit};
 use redrive_topology::model::{ApplyTo, Args, ObjectKey, Policy, Queue, QueueType};
-use redrive_topology::plan::BlockedBy;
 use redrive_topology::spec::{Delays, Mode, PipelineSpec, SettingsSpec, SourceOwnership};
 
 const NEW: (u32, u32, u32) = (4, 3, 6);
@@ -27,11 +27,11 @@ fn write(lab: &mut Lab, write: &Write) {
 }
 
 fn steps(lab: &Lab, spec: &PipelineSpec) -> Vec<String> {
-    lab.diff(&checked(spec)).plan.steps.iter().map(|planned| planned.step.to_string()).collect()
+    lab.diff(&checked(spec)).change_list.steps.iter().map(|planned| planned.step.to_string()).collect()
 }
 
 fn blocked(lab: &Lab, spec: &PipelineSpec) -> Vec<(BlockedBy, String)> {
-    let blocked = lab.diff(&checked(spec)).plan.blocked;
+    let blocked = lab.diff(&checked(spec)).change_list.blocked;
     blocked.into_iter().map(|found| (found.by, found.object)).collect()
 }
 
@@ -216,7 +216,7 @@ fn edit_reverted_before_its_first_write_leaves_nothing_behind() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.crash(&checked(&longer), 0, true);
     let diff = lab.settle(&checked(&orders()));
-    assert!(diff.plan.is_empty(), "{}", diff.plan);
+    assert!(diff.change_list.is_empty(), "{}", diff.change_list);
     assert!(!lab.inventory.contains_key(&ObjectKey::Queue("orders.retry.1.g2".into())));
 }
 
@@ -244,10 +244,10 @@ fn blocked_pipeline_gets_no_user_bindings() {
     write(&mut lab, &classic("orders.retry.1", Args::new()));
     for _ in 0..3 {
         let diff = lab.round(&checked(&orders()), |_, _| {});
-        assert!(!diff.plan.to_string().contains("orders.exchange -> queue"), "{}", diff.plan);
+        assert!(!diff.change_list.to_string().contains("orders.exchange -> queue"), "{}", diff.change_list);
     }
     write(&mut lab, &Write::DeleteQueue("orders.retry.1".into()));
-    assert!(lab.diff(&checked(&orders())).plan.to_string().contains("orders.exchange -> queue"));
+    assert!(lab.diff(&checked(&orders())).change_list.to_string().contains("orders.exchange -> queue"));
 }
 
 #[test]

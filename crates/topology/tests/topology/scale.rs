@@ -65,7 +65,7 @@ fn a_thousand_settled_pipelines_are_compared_in_far_less_than_a_millisecond_each
             existing_pipelines: None,
             applied: None,
         });
-        assert!(diff.plan.is_empty(), "{}", diff.plan);
+        assert!(diff.change_list.is_empty(), "{}", diff.change_list);
     }
     let each = started.elapsed() / u32::try_from(PIPELINES).expect("few");
     println!(

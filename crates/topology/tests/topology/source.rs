@@ -2,11 +2,11 @@
 
 use redrive_testkit::lab::{Lab, checked, identity, orders};
 use redrive_testkit::world::Write;
+use redrive_topology::change_list::BlockedBy;
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::external::has_other_senders;
 use redrive_topology::model::{ApplyTo, Args, Exchange, Policy, Queue, QueueType};
 use redrive_topology::names::replay_lock;
-use redrive_topology::plan::BlockedBy;
 use redrive_topology::spec::{BindingSpec, PipelineSpec, SettingsSpec, SourceOwnership};
 use redrive_topology::validate::{Pipeline, validate};
 use redrive_topology::warnings::warnings;
@@ -103,7 +103,7 @@ fn administrators_limit_is_kept_or_reported_as_overridden(
     lab.world.write(&Write::PutPolicy(policy)).unwrap();
     let mut spec = orders();
     (spec.source.ownership, spec.source.max_length_bytes) = (ownership, bytes);
-    assert!(lab.settle(&checked(&spec)).plan.is_empty());
+    assert!(lab.settle(&checked(&spec)).change_list.is_empty());
     let text = warned(&lab, &spec);
     assert_eq!(
         text.contains("\"size\" for queue orders, which switches off max-length-bytes: 1000:"),
@@ -122,8 +122,11 @@ fn priorities_and_a_size_limit_are_declared_and_a_change_needs_approval() {
     let expected = json!({"x-max-priority": 10, "x-max-length-bytes": 500, "x-overflow": "reject-publish", "x-dead-letter-exchange": "orders.dlx"});
     assert_eq!(lab.world.observed.queues["orders"].arguments, args(&expected));
     spec.source.max_priority = Some(5);
-    let plan = lab.diff(&checked(&spec)).plan;
-    assert!(plan.pending.is_some() && plan.to_string().contains("source.queue.maxPriority"), "{plan}");
+    let change_list = lab.diff(&checked(&spec)).change_list;
+    assert!(
+        change_list.pending.is_some() && change_list.to_string().contains("source.queue.maxPriority"),
+        "{change_list}"
+    );
 }
 
 #[rstest]
@@ -139,7 +142,7 @@ fn an_applications_queue_must_have_the_priorities_of_the_spec(
     {
         let mut spec = classic(ownership);
         spec.source.max_priority = priority;
-        assert_eq!(lab.diff(&checked(&spec)).plan.blocked.first().map(|blocked| blocked.by), expected);
+        assert_eq!(lab.diff(&checked(&spec)).change_list.blocked.first().map(|blocked| blocked.by), expected);
     }
 }
 
@@ -151,7 +154,7 @@ fn shared_queue_is_redeclared_with_its_arguments_except_unsafe_ones() {
     let lab = Lab::with(NEW, &pipeline);
     let expected = args(&json!({"x-max-priority": 10, "x-single-active-consumer": true}));
     assert_eq!(lab.world.observed.queues["orders"].arguments, expected);
-    assert!(lab.diff(&pipeline).plan.is_empty());
+    assert!(lab.diff(&pipeline).change_list.is_empty());
 }
 
 #[rstest]
@@ -167,8 +170,8 @@ fn an_application_that_shares_the_queue_may_declare_the_exchange(
     let exchange =
         Exchange { name: "orders.exchange".into(), kind: kind.into(), internal: false, arguments: [].into() };
     lab.world.write(&Write::PutExchange(exchange)).unwrap();
-    let plan = lab.settle(&checked(&classic(ownership))).plan;
-    assert_eq!(plan.blocked.first().map(|blocked| blocked.by), expected);
+    let change_list = lab.settle(&checked(&classic(ownership))).change_list;
+    assert_eq!(change_list.blocked.first().map(|blocked| blocked.by), expected);
     let has_route = lab.world.observed.policies.iter().any(|policy| policy.name.ends_with(":source"));
     assert_eq!(has_route, ownership == SourceOwnership::Shared, "rejected messages are kept meanwhile");
 }

@@ -2,9 +2,9 @@
 //! each other.
 
 use redrive_testkit::lab::{Lab, checked, identity, orders};
+use redrive_topology::change_list::{Blocked, BlockedBy};
 use redrive_topology::model::{Destination, ObjectKey};
 use redrive_topology::ownership::{ExistingPipelines, is_policy_of, owner_of};
-use redrive_topology::plan::{Blocked, BlockedBy};
 use redrive_topology::spec::{Identity, PipelineSpec};
 use redrive_topology::validate::{Pipeline, validate};
 
@@ -40,10 +40,10 @@ fn names(of: &[&str]) -> ExistingPipelines {
 }
 
 fn conflict(lab: &Lab, pipeline: &Pipeline) -> String {
-    let plan = lab.diff(pipeline).plan;
-    assert_eq!(plan.steps, [], "nothing is written");
+    let change_list = lab.diff(pipeline).change_list;
+    assert_eq!(change_list.steps, [], "nothing is written");
     let is_conflict = |blocked: &&Blocked| blocked.by == BlockedBy::Conflict;
-    plan.blocked.iter().find(is_conflict).unwrap_or_else(|| panic!("{plan}")).to_string()
+    change_list.blocked.iter().find(is_conflict).unwrap_or_else(|| panic!("{change_list}")).to_string()
 }
 
 /// Checks that all queues and policies belong to this resource alone.
@@ -69,7 +69,7 @@ fn only_the_later_of_two_clusters_with_the_same_id_writes() {
     let old = settled();
     let newcomer = Identity { uid: "uid-new".into(), ..identity("orders") };
     let mut new = seen_again(&old);
-    assert_eq!(new.settle(&pipeline(newcomer.clone())).plan.blocked, []);
+    assert_eq!(new.settle(&pipeline(newcomer.clone())).change_list.blocked, []);
     new.inventory_is_own = true;
     assert_owned(&new, &newcomer);
 
@@ -77,17 +77,18 @@ fn only_the_later_of_two_clusters_with_the_same_id_writes() {
     let told = conflict(&old, &checked(&spec()));
     assert!(told.contains("the RetryPipeline shop/orders with the UID uid-new"), "{told}");
     // Deleting the old pipeline changes nothing, even if adopted objects are deleted.
-    for plan in [old.removal(true, |removal| removal.delete()), old.removal(true, |removal| removal.unbind())]
+    for change_list in
+        [old.removal(true, |removal| removal.delete()), old.removal(true, |removal| removal.unbind())]
     {
-        assert!(plan.is_empty(), "{plan}");
+        assert!(change_list.is_empty(), "{change_list}");
     }
-    assert!(new.diff(&pipeline(newcomer)).plan.is_empty());
+    assert!(new.diff(&pipeline(newcomer)).change_list.is_empty());
 
     // The annotation redrive.dev/take-over gives the objects back to the old pipeline.
     let consent =
         Identity { previous_owners: vec![["c1", "shop", "orders"].map(str::to_owned)], ..identity("orders") };
     let mut old = old;
-    assert_eq!(old.settle(&pipeline(consent.clone())).plan.blocked, []);
+    assert_eq!(old.settle(&pipeline(consent.clone())).change_list.blocked, []);
     assert_owned(&old, &consent);
 }
 
@@ -109,8 +110,8 @@ fn renamed_pipeline_takes_over_its_objects_with_adopt() {
     lab.world.fill("orders.dlq.parking", 3);
     let without = validate(renamed.clone(), without).expect("a pipeline");
     let diff = lab.settle(&without);
-    assert_eq!(diff.plan.blocked, []);
-    assert_eq!(diff.plan.draining, ["orders.dlq.parking"]);
+    assert_eq!(diff.change_list.blocked, []);
+    assert_eq!(diff.change_list.draining, ["orders.dlq.parking"]);
     assert!(diff.inventory.contains_key(&ObjectKey::Queue("orders.dlq.parking".into())));
     assert_owned(&lab, &renamed);
 }
@@ -127,14 +128,14 @@ fn a_pipeline_moves_to_another_cluster_in_one_step() {
 
     let taking = Identity { previous_owners: vec![["c1", "shop", "orders"].map(str::to_owned)], ..elsewhere };
     new.adopt = false;
-    assert_eq!(new.settle(&pipeline(taking.clone())).plan.blocked, []);
+    assert_eq!(new.settle(&pipeline(taking.clone())).change_list.blocked, []);
     assert_owned(&new, &taking);
 
     let old = Lab { world: new.world.clone(), ..old };
     let told = conflict(&old, &checked(&spec()));
     assert!(told.contains("of the cluster with the id c2"), "{told}");
-    let plan = old.removal(true, |removal| removal.delete());
-    assert!(plan.is_empty(), "{plan}");
+    let change_list = old.removal(true, |removal| removal.delete());
+    assert!(change_list.is_empty(), "{change_list}");
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn found(lab: &Lab, spec: &PipelineSpec) -> Vec<Binding> {
 
 fn loses(lab: &Lab) -> bool {
     let pipeline = checked(&orders());
-    are_lost("orders", &lab.diff(&pipeline).plan)
+    are_lost("orders", &lab.diff(&pipeline).change_list)
 }
 
 #[test]

@@ -55,8 +55,11 @@ fn any_pipeline_has_no_negative_limit_before_the_upgrade_and_no_difference_after
             assert!(!matches!(queue.arguments.get("x-delivery-limit"), Some(Arg::Int(..=0))), "{queue:?}");
         }
         lab.facts = facts(V42);
-        let plan = lab.diff(&pipeline).plan;
-        assert!(plan.steps.is_empty() && plan.blocked.is_empty() && plan.draining.is_empty(), "{plan}");
+        let change_list = lab.diff(&pipeline).change_list;
+        assert!(
+            change_list.steps.is_empty() && change_list.blocked.is_empty() && change_list.draining.is_empty(),
+            "{change_list}"
+        );
         assert_eq!(lab.drift(&pipeline), [""; 0]);
     });
 }
@@ -66,7 +69,7 @@ fn a_dlq_with_a_negative_limit_blocks_a_pipeline_before_4() {
     let pipeline = checked(&orders());
     let mut lab = Lab::with(V42, &pipeline);
     lab.facts = facts(V313);
-    let blocked = lab.diff(&pipeline).plan.blocked;
+    let blocked = lab.diff(&pipeline).change_list.blocked;
     assert!(
         blocked.iter().any(|one| one.object == "queue orders.dlq" && one.why.contains("is -1")),
         "{blocked:?}"
@@ -103,7 +106,7 @@ fn mirroring_keys_are_kept_before_4_and_not_written_after_the_upgrade(
     assert_eq!(source_key(&lab, "ha-mode"), Some("all".into()));
 
     lab.facts = facts(V42);
-    assert!(lab.diff(&checked(&spec)).plan.steps.is_empty());
+    assert!(lab.diff(&checked(&spec)).change_list.steps.is_empty());
     spec.source.max_length = Some(10);
     lab.settle(&checked(&spec));
     assert_eq!((source_key(&lab, "ha-mode"), source_key(&lab, "max-length")), (None, Some(10.into())));

@@ -6,17 +6,17 @@ use std::io::{self, Write as _};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use redrive_replay::cause::{Cause, CauseVariant};
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::export::MessageLine;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::settings::RunSettings;
 
 /// Each batch is a complete export, so the file can be restored whenever the run ends.
-pub(crate) struct GrowingArchive {
+pub struct GrowingArchive {
     file: Arc<File>,
     queues: PipelineQueues,
     frameworks: FrameworkTable,
@@ -26,7 +26,7 @@ pub(crate) struct GrowingArchive {
 
 impl GrowingArchive {
     /// `file` is open for appending.
-    pub(crate) fn new(file: Arc<File>, run: &RunSettings) -> Self {
+    pub fn new(file: Arc<File>, run: &RunSettings) -> Self {
         Self {
             file,
             queues: run.criteria.queues.clone(),
@@ -35,7 +35,7 @@ impl GrowingArchive {
         }
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.file.metadata().is_ok_and(|file| file.len() == 0)
     }
 

@@ -9,7 +9,8 @@ mod record;
 mod status_log;
 mod trail;
 
-pub(crate) use growing_archive::GrowingArchive;
-pub(crate) use record::{AuditRecord, AuditSubject, AuditedResource, AuditedResult};
-pub(crate) use status_log::{StatusLog, stored_records};
-pub(crate) use trail::{AuditFile, AuditTrail, Recorded, read_stream};
+pub use growing_archive::GrowingArchive;
+pub use record::{AuditRecord, AuditSubject, AuditedResource, AuditedResult};
+pub(crate) use status_log::StatusLog;
+pub use status_log::stored_records;
+pub use trail::{AuditFile, AuditTrail, Recorded, read_stream};

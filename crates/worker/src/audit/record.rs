@@ -4,15 +4,15 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use redrive_replay::edit::EditRecord;
-use redrive_replay::message::{HeaderTable, HeaderValue};
-use redrive_replay::time::TimestampExt;
+use redrive_dead_letter::edit::EditRecord;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue};
+use redrive_dead_letter::time::TimestampExt;
+use redrive_resources::ReplayOperation;
+use redrive_resources::conditions::cut;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use crate::replay_worker::transfer::{AuditedPast, MovedMessage};
-use crate::resources::ReplayOperation;
-use crate::resources::conditions::cut;
+use crate::transfer::{AuditedPast, MovedMessage};
 
 /// The version of the schema of records.
 const VERSION: u32 = 1;
@@ -22,23 +22,23 @@ const MAX_HEADER: usize = 1_024;
 
 /// A replay or a pipeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct AuditedResource {
-    pub(crate) namespace: String,
-    pub(crate) name: String,
-    pub(crate) uid: String,
+pub struct AuditedResource {
+    pub namespace: String,
+    pub name: String,
+    pub uid: String,
 }
 
 /// An exchange and a routing key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct AuditedRoute {
-    pub(crate) exchange: String,
-    pub(crate) routing_key: String,
+pub struct AuditedRoute {
+    pub exchange: String,
+    pub routing_key: String,
 }
 
 /// The outcome for one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum AuditedResult {
+pub enum AuditedResult {
     /// The target has it.
     Replayed,
     /// The queue for messages that were replayed too often has it.
@@ -52,69 +52,69 @@ pub(crate) enum AuditedResult {
 /// The fields that all records of a run share.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct AuditSubject {
-    pub(crate) run: AuditedResource,
-    pub(crate) pipeline: AuditedResource,
+pub struct AuditSubject {
+    pub run: AuditedResource,
+    pub pipeline: AuditedResource,
     /// Only without a cluster, where no pipeline names the broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) broker_id: Option<String>,
-    pub(crate) vhost: String,
-    pub(crate) queue: String,
+    pub broker_id: Option<String>,
+    pub vhost: String,
+    pub queue: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) requested_by: Option<String>,
+    pub requested_by: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) approved_by: Option<String>,
-    pub(crate) justification: String,
+    pub approved_by: Option<String>,
+    pub justification: String,
     #[serde(skip)]
-    pub(crate) operation: ReplayOperation,
+    pub operation: ReplayOperation,
     /// Headers that may be kept.
     #[serde(skip)]
-    pub(crate) headers: Vec<String>,
+    pub headers: Vec<String>,
     /// The queue for messages that were replayed too often.
     #[serde(skip)]
-    pub(crate) replay_limit_queue: Option<String>,
+    pub replay_limit_queue: Option<String>,
 }
 
 /// One record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct AuditRecord<Subject = AuditSubject> {
-    pub(crate) version: u32,
+pub struct AuditRecord<Subject = AuditSubject> {
+    pub version: u32,
     #[serde(flatten)]
-    pub(crate) about: Subject,
+    pub about: Subject,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) message_id: Option<String>,
+    pub message_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) fingerprint: Option<String>,
+    pub fingerprint: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) replay_id: Option<String>,
+    pub replay_id: Option<String>,
     /// The `replay_id` of the message's last replay before this move.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) previous_replay_id: Option<String>,
+    pub previous_replay_id: Option<String>,
     /// As `NAME=VALUE`, if the pipeline allows it. Only then does the record have the error type and the time of the failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) key: Option<String>,
+    pub key: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) error_type: Option<String>,
+    pub error_type: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) failed: Option<Timestamp>,
+    pub failed: Option<Timestamp>,
     /// Where the message was first published, or else its exchange and routing key when it was read.
-    pub(crate) origin: AuditedRoute,
+    pub origin: AuditedRoute,
     /// Where it was published; `None` if it was deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) target: Option<AuditedRoute>,
-    pub(crate) outcome: AuditedResult,
+    pub target: Option<AuditedRoute>,
+    pub outcome: AuditedResult,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) edit: Option<EditRecord>,
+    pub edit: Option<EditRecord>,
     /// When the record was made, after the broker's confirm.
-    pub(crate) time: String,
+    pub time: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) headers: BTreeMap<String, Json>,
+    pub headers: BTreeMap<String, Json>,
 }
 
 impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
     /// The record of one message, whose exchange and routing key are those of its origin.
-    pub(crate) fn new(subject: Subject, entry: &MovedMessage) -> Self {
+    pub fn new(subject: Subject, entry: &MovedMessage) -> Self {
         let about = subject.borrow();
         let place = |(exchange, routing_key): (String, String)| AuditedRoute { exchange, routing_key };
         let to_limit = |target: &(String, String)| {
@@ -185,11 +185,11 @@ fn json(value: &HeaderValue) -> Json {
 mod tests {
     use std::sync::Arc;
 
-    use redrive_replay::dead_letter::rewrite::header::ID;
-    use redrive_replay::message::{Message, Properties};
+    use redrive_dead_letter::message::{Message, Properties};
+    use redrive_dead_letter::rewrite::header::ID;
 
     use super::*;
-    use crate::replay_worker::transfer::AuditedFields;
+    use crate::transfer::AuditedFields;
 
     fn about() -> AuditSubject {
         AuditSubject {

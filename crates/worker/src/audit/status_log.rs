@@ -8,9 +8,9 @@ use std::io::{BufRead, BufReader, Read, Write};
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
+use redrive_resources::MAX_AUDIT_BYTES;
 
 use super::record::AuditRecord;
-use crate::resources::MAX_AUDIT_BYTES;
 
 const FINAL_BLOCK: [u8; 2] = [3, 0];
 
@@ -71,20 +71,20 @@ impl StatusLog {
 }
 
 /// The records of a status, the oldest first. Damaged data ends them early.
-pub(crate) fn stored_records(stored: &[u8]) -> impl Iterator<Item = AuditRecord> {
+pub fn stored_records(stored: &[u8]) -> impl Iterator<Item = AuditRecord> {
     let lines = BufReader::new(DeflateDecoder::new(stored).take(MAX_PLAIN_BYTES)).lines();
     lines.map_while(|line| serde_json::from_str(&line.ok()?).ok())
 }
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::message::Message;
-    use redrive_replay::time::from_epoch_millis;
+    use redrive_dead_letter::message::Message;
+    use redrive_dead_letter::time::from_epoch_millis;
     use sha2::{Digest, Sha256};
 
     use super::super::record::AuditSubject;
     use super::*;
-    use crate::replay_worker::transfer::{AuditedPast, MovedMessage};
+    use crate::transfer::{AuditedPast, MovedMessage};
 
     /// A record with two random ids.
     fn record(number: u64) -> AuditRecord {

@@ -5,17 +5,17 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::{RecordStream, RecordStreamError};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use serde::Serialize;
 
 use super::growing_archive::GrowingArchive;
 use super::record::{AuditRecord, AuditSubject};
-use crate::brokers::interface::{RecordStream, RecordStreamError};
-use crate::replay_worker::transfer::MovedMessage;
+use crate::transfer::MovedMessage;
 
 /// Why records can't be written. Their messages must then stay in the queue.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum AuditError {
+pub enum AuditError {
     #[error("the pipeline requires an audit stream, and the operator has none")]
     NoStream,
     #[error("the audit stream accepts no records: {0}")]
@@ -29,24 +29,24 @@ pub(crate) enum AuditError {
 }
 
 /// The audit file of a replay without a cluster. All its parts share it.
-pub(crate) struct AuditFile {
+pub struct AuditFile {
     file: Arc<File>,
     recorded: Mutex<Vec<Fingerprint>>,
 }
 
 impl AuditFile {
     /// `file` is open for appending.
-    pub(crate) fn new(file: Arc<File>) -> Self {
+    pub fn new(file: Arc<File>) -> Self {
         Self { file, recorded: Mutex::default() }
     }
 
     /// The fingerprint of each record that this replay has written.
-    pub(crate) fn recorded(&self) -> Vec<Fingerprint> {
+    pub fn recorded(&self) -> Vec<Fingerprint> {
         self.recorded.lock().clone()
     }
 
     /// Appends and syncs a record for each message.
-    pub(in crate::replay_worker) async fn record<'a>(
+    pub async fn record<'a>(
         &self,
         entries: &[MovedMessage],
         subject_of: impl Fn(&MovedMessage) -> &'a AuditSubject,
@@ -60,7 +60,7 @@ impl AuditFile {
 }
 
 /// The trail of one run.
-pub(crate) struct AuditTrail {
+pub struct AuditTrail {
     about: AuditSubject,
     stream: Option<Arc<dyn RecordStream>>,
     /// Whether a message may move only after the stream has confirmed its record.
@@ -71,7 +71,7 @@ pub(crate) struct AuditTrail {
 }
 
 /// Whether a batch of records has reached the audit stream.
-pub(crate) enum Recorded {
+pub enum Recorded {
     /// The audit stream has confirmed them.
     InStream,
     /// There is no audit stream.
@@ -81,7 +81,7 @@ pub(crate) enum Recorded {
 }
 
 impl AuditTrail {
-    pub(crate) fn new(
+    pub fn new(
         about: AuditSubject,
         stream: Option<Arc<dyn RecordStream>>,
         required: bool,
@@ -91,29 +91,26 @@ impl AuditTrail {
     }
 
     /// A trail that requires each record to be synced to this file, and writes no other copy.
-    pub(crate) fn in_file(about: AuditSubject, file: Arc<AuditFile>) -> Self {
+    pub fn in_file(about: AuditSubject, file: Arc<AuditFile>) -> Self {
         Self { file: Some(file), ..Self::new(about, None, false, false) }
     }
 
-    pub(crate) fn with_archive(self, archive: Option<Arc<GrowingArchive>>) -> Self {
+    pub fn with_archive(self, archive: Option<Arc<GrowingArchive>>) -> Self {
         Self { archive, ..self }
     }
 
     /// Whether [`Self::record`] needs the whole messages.
-    pub(crate) fn has_archive(&self) -> bool {
+    pub fn has_archive(&self) -> bool {
         self.archive.is_some()
     }
 
     /// Checks that a required audit stream is available.
-    pub(crate) async fn check(&self) -> Result<(), AuditError> {
+    pub async fn check(&self) -> Result<(), AuditError> {
         self.write_to_stream(&[]).await.map(drop)
     }
 
     /// Records messages; an error means that they must not leave their queue. Returns the records that no file has.
-    pub(crate) async fn record(
-        &self,
-        entries: &[MovedMessage],
-    ) -> Result<(Vec<AuditRecord>, Recorded), AuditError> {
+    pub async fn record(&self, entries: &[MovedMessage]) -> Result<(Vec<AuditRecord>, Recorded), AuditError> {
         if let Some(archive) = self.archive.clone() {
             let messages = Vec::from_iter(entries.iter().map(|entry| entry.message.clone()));
             let saved = tokio::task::spawn_blocking(move || archive.add(&messages)).await;
@@ -151,7 +148,7 @@ impl AuditTrail {
 }
 
 /// Passes each record of a replay in the stream to `visit`, the oldest first.
-pub(crate) async fn read_stream(
+pub async fn read_stream(
     stream: &dyn RecordStream,
     namespace: &str,
     name: &str,

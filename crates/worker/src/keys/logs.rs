@@ -6,12 +6,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use redrive_replay::kafka::record::{Record, ReplayedCopy};
-use redrive_replay::keys::{KeyHistory, LogRange, OutdatedSelector, SharedHistory, UnknownReason};
+use redrive_brokers::interface::{BrokerError, RecordLogs};
+use redrive_dead_letter::kafka::record::{Record, ReplayedCopy};
+use redrive_replay::keys::{KeyRecords, LogRange, OutdatedSelector, SharedKeyRecords, UnknownReason};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
-
-use crate::brokers::interface::{BrokerError, RecordLogs};
 
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(30);
 /// Of keys, values and headers.
@@ -23,25 +22,25 @@ const UPDATE_INTERVAL: Duration = Duration::from_millis(500);
 const LAST_READ_LIMIT: Duration = Duration::from_secs(5);
 
 /// Adds a record of a topic to a history.
-type RecordTaker = fn(&mut KeyHistory, &str, &Record);
+type RecordTaker = fn(&mut KeyRecords, &str, &Record);
 
 pub(super) struct LogReader<'a> {
     pub(super) logs: &'a dyn RecordLogs,
-    pub(super) history: &'a SharedHistory,
+    pub(super) key_records: &'a SharedKeyRecords,
 }
 
 impl LogReader<'_> {
     /// Returns whether any dead letter can have a later record.
     pub(super) async fn open(&self, target: Option<&str>) -> Result<bool, BrokerError> {
-        let work_topics = self.history.read().work_topics();
+        let work_topics = self.key_records.read().work_topics();
         let mut has_records = false;
         for topic in &work_topics {
             if topic.is_empty() {
-                self.history.write().coverage.fail(topic, UnknownReason::NoOffset);
+                self.key_records.write().coverage.fail(topic, UnknownReason::NoOffset);
                 continue;
             }
             match self.logs.ranges(topic).await {
-                Ok(ranges) => has_records |= self.history.write().open_work_topic(topic, &ranges),
+                Ok(ranges) => has_records |= self.key_records.write().open_work_topic(topic, &ranges),
                 Err(error) => self.on_error(topic, error)?,
             }
         }
@@ -49,7 +48,7 @@ impl LogReader<'_> {
             target.filter(|target| has_records && work_topics.iter().all(|topic| topic != target))
         {
             let ranges = self.logs.ranges(topic).await;
-            self.history.write().open_target(topic, ranges.as_ref().unwrap_or(&Default::default()));
+            self.key_records.write().open_target(topic, ranges.as_ref().unwrap_or(&Default::default()));
             ranges.map_or_else(|error| self.on_error(topic, error), |_| Ok(()))?;
         }
         Ok(has_records)
@@ -57,33 +56,35 @@ impl LogReader<'_> {
 
     /// Only a selection that depends on the result fails, and only with an error that another attempt can avoid.
     fn on_error(&self, topic: &str, error: BrokerError) -> Result<(), BrokerError> {
-        let mut history = self.history.write();
+        let mut key_records = self.key_records.write();
         let why = match error {
-            _ if error.is_transient() && history.selector != OutdatedSelector::Include => return Err(error),
+            _ if error.is_transient() && key_records.selector != OutdatedSelector::Include => {
+                return Err(error);
+            }
             BrokerError::Forbidden { .. } => UnknownReason::Forbidden,
             BrokerError::NotFound { .. } => UnknownReason::Expired,
             _ => UnknownReason::Unreadable,
         };
         tracing::debug!(topic, %error, "it is unknown whether the keys have newer records");
-        history.coverage.fail(topic, why);
+        key_records.coverage.fail(topic, why);
         Ok(())
     }
 
     /// `gap` is why some dead letters were not read.
     async fn update_failures(&self, gap: Option<UnknownReason>) -> Result<(), BrokerError> {
-        self.history.write().forget_retries();
+        self.key_records.write().forget_retries();
         let read =
             timeout(TIME_LIMIT, self.read_recent_failures()).await.unwrap_or(Ok(ControlFlow::Break(())));
         let gap = match read {
             Ok(flow) => gap.or(flow.is_break().then_some(UnknownReason::ReadLimit)),
             Err(error)
-                if self.history.read().selector != OutdatedSelector::Include && error.is_transient() =>
+                if self.key_records.read().selector != OutdatedSelector::Include && error.is_transient() =>
             {
                 return Err(error);
             }
             Err(_) => Some(UnknownReason::Unreadable),
         };
-        self.history.write().end_failures(gap);
+        self.key_records.write().end_failures(gap);
         Ok(())
     }
 
@@ -96,12 +97,12 @@ impl LogReader<'_> {
         let bytes = AtomicU64::new(0);
         let read = async {
             loop {
-                let ranges = self.history.read().coverage.older_ranges();
+                let ranges = self.key_records.read().coverage.older_ranges();
                 if !ranges.is_empty() {
-                    if self.read_ranges(ranges, KeyHistory::add_record, &bytes).await?.is_break() {
+                    if self.read_ranges(ranges, KeyRecords::add_record, &bytes).await?.is_break() {
                         return Ok(());
                     }
-                } else if self.history.write().trace_copies() {
+                } else if self.key_records.write().trace_copies() {
                     self.open(target).await?;
                     self.update_failures(None).await?;
                 } else {
@@ -114,7 +115,7 @@ impl LogReader<'_> {
 
     /// The new dead letters come last, because records move there from the retry topics.
     async fn read_recent_failures(&self) -> Result<ControlFlow<()>, BrokerError> {
-        let work_topics = self.history.read().work_topics();
+        let work_topics = self.key_records.read().work_topics();
         let bytes = AtomicU64::new(0);
         for topic in work_topics.iter().filter(|topic| !topic.is_empty()) {
             for range in self.logs.waiting_retries(topic).await? {
@@ -123,15 +124,15 @@ impl LogReader<'_> {
                 }
             }
         }
-        let topics = self.history.read().dead_letters.open_topics();
+        let topics = self.key_records.read().dead_letters.open_topics();
         for topic in topics {
             let current = self.logs.ranges(&topic).await?;
-            let ranges = self.history.write().dead_letters.newer_ranges(&topic, &current);
+            let ranges = self.key_records.write().dead_letters.newer_ranges(&topic, &current);
             for range in ranges {
                 if self.read_failures(&range, false, &bytes).await?.is_break() {
                     return Ok(ControlFlow::Break(()));
                 }
-                self.history.write().dead_letters.on_read(&range, None);
+                self.key_records.write().dead_letters.on_read(&range, None);
             }
         }
         Ok(ControlFlow::Continue(()))
@@ -147,7 +148,7 @@ impl LogReader<'_> {
         let mut add = |record: Record| {
             let flow = count_bytes(&record, bytes);
             if ReplayedCopy::of(&record, &range.topic).is_none() {
-                self.history.write().add_failure(&record.into_message(&range.topic, ""), is_retrying);
+                self.key_records.write().add_failure(&record.into_message(&range.topic, ""), is_retrying);
             }
             flow
         };
@@ -181,12 +182,12 @@ impl LogReader<'_> {
         let mut newest = None;
         let mut add = |record: Record| {
             newest = newest.max(Some(record.timestamp));
-            take(&mut self.history.write(), &range.topic, &record);
+            take(&mut self.key_records.write(), &range.topic, &record);
             count_bytes(&record, bytes)
         };
         match self.logs.read(&range, &mut add).await {
             Ok(ControlFlow::Break(())) => return Ok(ControlFlow::Break(())),
-            Ok(ControlFlow::Continue(())) => self.history.write().coverage.on_read(&range, newest),
+            Ok(ControlFlow::Continue(())) => self.key_records.write().coverage.on_read(&range, newest),
             Err(error) => self.on_error(&range.topic, error)?,
         }
         Ok(ControlFlow::Continue(()))
@@ -194,20 +195,20 @@ impl LogReader<'_> {
 
     /// Reads the records that have arrived since the last read.
     async fn read_on(&self) -> Result<(), BrokerError> {
-        if self.history.read().has_retrying_records() {
+        if self.key_records.read().has_retrying_records() {
             self.update_failures(None).await?;
         }
-        let topics = self.history.read().coverage.open_topics();
+        let topics = self.key_records.read().coverage.open_topics();
         let bytes = AtomicU64::new(0);
         for topic in topics {
             let ranges = match self.logs.ranges(&topic).await {
-                Ok(current) => self.history.write().coverage.newer_ranges(&topic, &current),
+                Ok(current) => self.key_records.write().coverage.newer_ranges(&topic, &current),
                 Err(error) => self.on_error(&topic, error).map(|()| Vec::new())?,
             };
             let read =
-                timeout(TIME_LIMIT, self.read_ranges(ranges, KeyHistory::add_new_record, &bytes)).await;
+                timeout(TIME_LIMIT, self.read_ranges(ranges, KeyRecords::add_new_record, &bytes)).await;
             if read.unwrap_or(Ok(ControlFlow::Break(())))?.is_break() {
-                self.history.write().coverage.fail(&topic, UnknownReason::ReadLimit);
+                self.key_records.write().coverage.fail(&topic, UnknownReason::ReadLimit);
             }
         }
         Ok(())
@@ -222,32 +223,32 @@ fn count_bytes(record: &Record, total: &AtomicU64) -> ControlFlow<()> {
 }
 
 /// Keeps the history of a run current.
-pub(crate) struct HistoryUpdates {
-    pub(crate) history: SharedHistory,
+pub struct KeyRecordUpdates {
+    pub key_records: SharedKeyRecords,
     logs: Arc<dyn RecordLogs>,
     /// When the last update began.
     last: Mutex<Option<Instant>>,
 }
 
-impl HistoryUpdates {
-    pub(crate) fn new(history: SharedHistory, logs: Arc<dyn RecordLogs>) -> Self {
-        Self { history, logs, last: Mutex::default() }
+impl KeyRecordUpdates {
+    pub fn new(key_records: SharedKeyRecords, logs: Arc<dyn RecordLogs>) -> Self {
+        Self { key_records, logs, last: Mutex::default() }
     }
 
     /// Reads nothing unless outdated records stay. Safe to cancel.
-    pub(crate) async fn update(&self) -> Result<(), BrokerError> {
+    pub async fn update(&self) -> Result<(), BrokerError> {
         let mut last = self.last.lock().await;
         let is_due = last.is_none_or(|last| last.elapsed() >= UPDATE_INTERVAL);
-        if is_due && self.history.read().selector == OutdatedSelector::Exclude {
+        if is_due && self.key_records.read().selector == OutdatedSelector::Exclude {
             let began = Instant::now();
-            LogReader { logs: &*self.logs, history: &self.history }.read_on().await?;
+            LogReader { logs: &*self.logs, key_records: &self.key_records }.read_on().await?;
             *last = Some(began);
         }
         Ok(())
     }
 
     /// Reads the last replayed copies, which show whether a newer record has arrived before them.
-    pub(crate) async fn finish(&self) {
+    pub async fn finish(&self) {
         *self.last.lock().await = None;
         if let Ok(Err(error)) = timeout(LAST_READ_LIMIT, self.update()).await {
             tracing::debug!(%error, "the last records of the work topic were not read");

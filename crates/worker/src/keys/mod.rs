@@ -7,11 +7,12 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use redrive_replay::framework::FrameworkTable;
+use redrive_brokers::interface::{DeadLetterQueue, MessageVisitor, RecordLogs, ScanError};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
 use redrive_replay::keys::{
-    KeyHistory, KeyedLetters, LetterRole, OutdatedSelector, SharedHistory, UnknownReason,
+    KeyRecords, KeyedLetters, LetterRole, OutdatedSelector, SharedKeyRecords, UnknownReason,
 };
-use redrive_replay::message::Message;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::log_scope::LogScope;
@@ -19,10 +20,9 @@ use redrive_replay::settings::{ReplayTarget, RunFence};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::logs::HistoryUpdates;
+pub(crate) use self::logs::KeyRecordUpdates;
 use self::logs::{LogReader, TIME_LIMIT};
-pub(crate) use self::ordered_scan::scan_in_key_order;
-use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, RecordLogs, ScanError};
+pub use self::ordered_scan::scan_in_key_order;
 
 /// If there are more dead letters beside the named ones, or more settled ones, they are read only if a selected key has a
 /// later record.
@@ -31,26 +31,26 @@ const MAX_LETTERS_FOR_IDS: u64 = 1_000_000;
 
 type RoleFinder = Arc<Mutex<dyn FnMut(&mut Message) -> LetterRole + Send>>;
 
-pub(crate) struct HistoryRead {
-    pub(crate) selector: OutdatedSelector,
+pub struct KeyRecordRead {
+    pub selector: OutdatedSelector,
     /// Whether to read the work topics even if the selector takes all records.
-    pub(crate) reads_work_topics: bool,
+    pub reads_work_topics: bool,
     /// Whether a compacted target changes the selector, because no user reviews the plan.
-    pub(crate) protects_compacted: bool,
-    pub(crate) frameworks: FrameworkTable,
+    pub protects_compacted: bool,
+    pub frameworks: FrameworkTable,
     /// For the dead letters that name no topic.
-    pub(crate) work_topic: String,
+    pub work_topic: String,
     /// Set if the records move to consumers.
-    pub(crate) target: Option<String>,
+    pub target: Option<String>,
     /// Set if the selection names its records.
-    pub(crate) ids: Vec<String>,
-    pub(crate) scan_limit: u64,
-    pub(crate) find_role: RoleFinder,
+    pub ids: Vec<String>,
+    pub scan_limit: u64,
+    pub find_role: RoleFinder,
 }
 
-impl HistoryRead {
+impl KeyRecordRead {
     /// For a reader that moves nothing. `find_role` may remove headers.
-    pub(crate) fn new(
+    pub fn new(
         frameworks: FrameworkTable,
         work_topic: Option<&String>,
         scan_limit: u64,
@@ -69,7 +69,7 @@ impl HistoryRead {
         }
     }
 
-    pub(crate) fn of_run(
+    pub fn of_run(
         run: &RunSettings,
         find_role: impl FnMut(&mut Message) -> LetterRole + Send + 'static,
     ) -> Self {
@@ -87,17 +87,17 @@ impl HistoryRead {
         }
     }
 
-    pub(crate) fn of_selection(run: &RunSettings, classifier: ReplayClassifier, fence: RunFence) -> Self {
+    pub fn of_selection(run: &RunSettings, classifier: ReplayClassifier, fence: RunFence) -> Self {
         let withheld = run.withheld.clone();
         Self::of_run(run, move |message| classifier.role_of(message, &withheld, fence))
     }
 
     /// `queue` is the whole topic. `None` on a broker without keys.
-    pub(crate) async fn run(
+    pub async fn run(
         mut self,
         queue: &dyn DeadLetterQueue,
         stop: &CancellationToken,
-    ) -> Result<Option<SharedHistory>, ScanError> {
+    ) -> Result<Option<SharedKeyRecords>, ScanError> {
         let Some(logs) = queue.record_logs().filter(|_| queue.state().is_some()) else { return Ok(None) };
         if let Some(target) = self.target.as_ref().filter(|_| self.protects_compacted)
             && self.selector == OutdatedSelector::Include
@@ -109,9 +109,9 @@ impl HistoryRead {
         let end = queue.end_offsets().filter(|_| !self.ids.is_empty() && is_large(queue));
         let named = end.and_then(|after| queue.seek(&LogScope { ids: self.ids.clone(), after }));
         if named.is_some() || queue.settled(u64::MAX).as_deref().is_some_and(is_large) {
-            let history = self.read(named.as_deref().unwrap_or(queue), false, &*logs, stop).await?;
-            if !history.read().has_newer_records() {
-                return Ok(Some(history));
+            let key_records = self.read(named.as_deref().unwrap_or(queue), false, &*logs, stop).await?;
+            if !key_records.read().has_newer_records() {
+                return Ok(Some(key_records));
             }
         }
         if !self.ids.is_empty() {
@@ -126,7 +126,7 @@ impl HistoryRead {
         reads_settled: bool,
         logs: &dyn RecordLogs,
         stop: &CancellationToken,
-    ) -> Result<SharedHistory, ScanError> {
+    ) -> Result<SharedKeyRecords, ScanError> {
         let letters = KeyedLetters::new(self.frameworks.clone(), &self.work_topic);
         let visitor = LetterVisitor { letters, find_role: self.find_role.clone() };
         let mut scan = queue.scan(self.scan_limit, stop, visitor).await?;
@@ -134,25 +134,25 @@ impl HistoryRead {
             scan = queue.scan(self.scan_limit, stop, scan.visitor).await?;
         }
         let mut gap = (scan.counts.read >= self.scan_limit).then_some(UnknownReason::ReadLimit);
-        let history = SharedHistory::new(KeyHistory::new(scan.visitor.letters, self.selector));
+        let key_records = SharedKeyRecords::new(KeyRecords::new(scan.visitor.letters, self.selector));
         if self.reads_work_topics || self.selector != OutdatedSelector::Include {
             if let Some(end) = queue.end_offsets() {
-                history.write().follow_dead_letters(queue.name(), &end.offsets);
+                key_records.write().follow_dead_letters(queue.name(), &end.offsets);
             }
-            let reader = LogReader { logs, history: &history };
+            let reader = LogReader { logs, key_records: &key_records };
             let read = async {
                 if !reader.open(self.target.as_deref()).await? {
                     return Ok(());
                 }
                 if reads_settled {
-                    gap = gap.or(read_settled(queue, &history, stop).await?);
+                    gap = gap.or(read_settled(queue, &key_records, stop).await?);
                 }
                 Ok::<_, ScanError>(reader.read_back(self.target.as_deref(), gap).await?)
             };
             stop.run_until_cancelled(Box::pin(read)).await.ok_or(ScanError::Cancelled)??;
         }
-        history.write().end_read();
-        Ok(history)
+        key_records.write().end_read();
+        Ok(key_records)
     }
 }
 
@@ -167,7 +167,7 @@ impl MessageVisitor for LetterVisitor {
     }
 }
 
-struct FailureVisitor(SharedHistory);
+struct FailureVisitor(SharedKeyRecords);
 
 impl MessageVisitor for FailureVisitor {
     fn visit(&mut self, message: Message) {
@@ -178,12 +178,12 @@ impl MessageVisitor for FailureVisitor {
 /// A replayed or discarded record has failed too. Returns why some were not read.
 async fn read_settled(
     queue: &dyn DeadLetterQueue,
-    history: &SharedHistory,
+    key_records: &SharedKeyRecords,
     stop: &CancellationToken,
 ) -> Result<Option<UnknownReason>, ScanError> {
     let Some(settled) = queue.settled(u64::MAX) else { return Ok(None) };
     let stop = stop.child_token();
-    let mut scan = pin!(settled.scan(u64::MAX, &stop, FailureVisitor(history.clone())));
+    let mut scan = pin!(settled.scan(u64::MAX, &stop, FailureVisitor(key_records.clone())));
     if let Ok(scanned) = timeout(TIME_LIMIT, &mut scan).await {
         return scanned.map(|_| None);
     }

@@ -2,13 +2,12 @@
 
 use std::collections::HashSet;
 
-use redrive_replay::kafka::record::RecordPosition;
-use redrive_replay::keys::{PassOrder, SharedHistory};
-use redrive_replay::message::Message;
+use redrive_brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
+use redrive_dead_letter::kafka::record::RecordPosition;
+use redrive_dead_letter::message::Message;
+use redrive_replay::keys::{PassOrder, SharedKeyRecords};
 use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
-
-use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
 
 struct OrderedVisitor<V> {
     visitor: V,
@@ -32,14 +31,14 @@ impl<V: MessageVisitor> MessageVisitor for OrderedVisitor<V> {
 }
 
 /// The visitor gets each message once. Without a history, this is an ordinary scan.
-pub(crate) async fn scan_in_key_order<V: MessageVisitor>(
+pub async fn scan_in_key_order<V: MessageVisitor>(
     queue: &dyn DeadLetterQueue,
-    history: Option<&SharedHistory>,
+    key_records: Option<&SharedKeyRecords>,
     limit: u64,
     stop: &CancellationToken,
     visitor: V,
 ) -> Result<CoveredScan<V>, ScanError> {
-    let Some(order) = history.map(|history| history.read().to_pass_order()) else {
+    let Some(order) = key_records.map(|key_records| key_records.read().to_pass_order()) else {
         return queue.scan(limit, stop, visitor).await;
     };
     let ordered = OrderedVisitor { visitor, order, wanted: None, deferred: HashSet::new() };

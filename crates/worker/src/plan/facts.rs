@@ -1,14 +1,13 @@
 //! The facts that a plan stores for its worker.
 
+use redrive_brokers::interface::PlanFacts;
 use redrive_replay::exits::TargetExit;
 use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::plan::PlannedReplay;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_resources::{StoredFacts, StoredOriginals, StoredRoutes};
 use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
-
-use crate::brokers::interface::PlanFacts;
-use crate::resources::{StoredFacts, StoredOriginals, StoredRoutes};
 
 /// `planned` must have all its findings, including those for which a status has no room.
 pub(super) fn collect_facts(

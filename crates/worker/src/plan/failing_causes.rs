@@ -3,14 +3,13 @@
 //! The finding depends on the time, so the hash of a plan leaves it out.
 
 use jiff::Timestamp;
-use redrive_replay::cause::CauseSummary;
-use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_dead_letter::cause::CauseSummary;
+use redrive_dead_letter::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{CauseCount, ReplayOperation, timestamp};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
-
-use crate::resources::{CauseCount, ReplayOperation, timestamp};
 
 const MAX_NAMES: usize = 3;
 

@@ -1,18 +1,17 @@
 //! The findings that the hash of a plan leaves out, and that no broker words itself.
 
-use redrive_replay::capabilities::Capabilities;
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
-use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::settings::{KeptReason, ReplayTarget};
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{ReplayPlan, StoredOriginals, sufficient_deadline};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting;
-
-use crate::resources::{ReplayPlan, StoredOriginals, sufficient_deadline};
 
 /// A finding for missed messages. The scan limit and other consumers have their own findings.
 pub(super) fn check_coverage(
@@ -74,7 +73,7 @@ pub(super) fn insert_by_severity(findings: &mut Vec<Finding>, finding: Finding) 
 
 /// Names the queue that keeps the originals. The finding is an error if that queue may lose them. `routes` are the
 /// queues that the target reaches, and `problem` is the broker's.
-pub(in crate::replay_worker) fn check_originals(
+pub(crate) fn check_originals(
     run: &RunSettings,
     routes: &[String],
     problem: Option<&str>,
@@ -105,7 +104,7 @@ fn describe_kept_originals(originals: &StoredOriginals, words: BrokerWords) -> S
 }
 
 /// An archive keeps the messages of a discard without a cluster, and a ledger only hides them.
-pub(crate) fn check_discard(run: &RunSettings, broker: Capabilities) -> Option<Finding> {
+pub fn check_discard(run: &RunSettings, broker: Capabilities) -> Option<Finding> {
     let remedy = match broker.kind {
         BrokerKind::RabbitMq => "set replayPolicy.keepOriginals, or export them first",
         BrokerKind::Sqs => "set replayPolicy.keepOriginals and originalsQueue, or export them first",
@@ -121,7 +120,7 @@ pub(crate) fn check_discard(run: &RunSettings, broker: Capabilities) -> Option<F
 }
 
 /// Why the run must end: its plan names a queue for the originals that the pipeline no longer uses.
-pub(in crate::replay_worker) fn check_planned_originals(
+pub(crate) fn check_planned_originals(
     run: &RunSettings,
     shown: &ReplayPlan,
     words: BrokerWords,

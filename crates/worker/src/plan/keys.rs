@@ -4,14 +4,14 @@ use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::key_findings::KeyFindings;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_resources::{PlannedKeys, ReplayOperation};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 
 use super::findings::insert_by_severity;
-use crate::resources::{PlannedKeys, ReplayOperation};
 
 /// Neither the order nor newer records concern a discard, unless it selects by them.
-pub(crate) fn needs_history(run: &RunSettings) -> bool {
+pub fn needs_key_records(run: &RunSettings) -> bool {
     ReplayOperation::of(run) == ReplayOperation::Replay || run.outdated != OutdatedSelector::Include
 }
 

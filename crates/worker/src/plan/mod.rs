@@ -10,11 +10,15 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use redrive_replay::dead_letter::rewrite::Wire;
+use redrive_brokers::interface::{
+    CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
+};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::rewrite::Wire;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::ReadCoverage;
-use redrive_replay::keys::SharedHistory;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::keys::SharedKeyRecords;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::duration::guard_waits;
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, PlannedMessages};
@@ -26,48 +30,38 @@ use redrive_replay::selection::log_scope::LogScope;
 use redrive_replay::selection::message_groups::GroupScope;
 use redrive_replay::selection::{CompiledSelection, ExpressionError};
 use redrive_replay::settings::{ReplayTarget, RunFence};
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{Duration, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use self::facts::collect_facts;
 use self::failing_causes::check_failing_causes;
-pub(crate) use self::findings::check_discard;
+pub use self::findings::check_discard;
 use self::findings::{
     add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_deadline,
     check_originals, estimated_depth_finding,
 };
-pub(crate) use self::keys::needs_history;
+pub use self::keys::needs_key_records;
 use self::keys::{add_key_findings, key_findings, revise_compacted_target, to_planned_keys};
-pub(crate) use self::worker_plan::WorkerPlan;
+pub use self::worker_plan::WorkerPlan;
 use super::clock;
-use super::keys::{HistoryRead, scan_in_key_order};
-use crate::brokers::interface::{
-    CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
-};
-use crate::resources::{Duration, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
+use super::keys::{KeyRecordRead, scan_in_key_order};
 
 /// The room for findings that are added to those of the preflight checks.
 const LATER_FINDINGS: usize = 8;
 
 /// A plan, with its fingerprints if it is exact.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct NewPlan {
-    pub(crate) shown: ReplayPlan,
-    pub(crate) messages: Option<Arc<PlannedMessages>>,
+pub struct NewPlan {
+    pub shown: ReplayPlan,
+    pub messages: Option<Arc<PlannedMessages>>,
 }
 
 /// What the read of a plan has found.
-pub(crate) struct CountedSelection {
-    pub(crate) counter: SelectionCounter,
-    pub(crate) coverage: ReadCoverage,
-}
-
-impl MessageVisitor for SelectionCounter {
-    fn visit(&mut self, message: Message) {
-        self.add(message);
-    }
+pub struct CountedSelection {
+    pub counter: SelectionCounter,
+    pub coverage: ReadCoverage,
 }
 
 /// Counts the selection, without the messages of other replays.
@@ -86,13 +80,13 @@ impl MessageVisitor for PlanVisitor {
 }
 
 /// How a plan opens its queue.
-pub(crate) fn open_options(run: &RunSettings) -> OpenOptions<'static> {
+pub fn open_options(run: &RunSettings) -> OpenOptions<'static> {
     OpenOptions::new("redrive plan of a replay", run.reader)
 }
 
 /// Checks all objects that the run touches, and scans the queue unless a finding forbids that. `stop` cancels the scan
 /// without reordering the queue.
-pub(crate) async fn make_plan(
+pub async fn make_plan(
     queue: &dyn DeadLetterQueue,
     run: &RunSettings,
     stop: &CancellationToken,
@@ -114,15 +108,12 @@ pub(crate) async fn make_plan(
 }
 
 /// The records that the selection names by their position. `None` if the plan must read the whole queue.
-pub(crate) fn seek_selection(
-    queue: &dyn DeadLetterQueue,
-    run: &RunSettings,
-) -> Option<Box<dyn DeadLetterQueue>> {
+pub fn seek_selection(queue: &dyn DeadLetterQueue, run: &RunSettings) -> Option<Box<dyn DeadLetterQueue>> {
     queue.seek(&LogScope::of_selection(&run.criteria, queue.end_offsets()?)?)
 }
 
 /// The time of a plan whose read begins `now`. The status keeps whole seconds.
-pub(crate) fn plan_time(now: Timestamp) -> Timestamp {
+pub fn plan_time(now: Timestamp) -> Timestamp {
     Timestamp::from_second(now.as_second()).unwrap_or(now)
 }
 
@@ -139,22 +130,22 @@ async fn count_selection(
     run.recovery.ledger_start = queue.history_since();
     run.criteria.queues = queue.with_routes(&run.criteria.queues).await?;
     let fence = RunFence::at(facts.ready.unwrap_or_default(), as_of);
-    let mut history = None;
-    if needs_history(&run) {
+    let mut key_records = None;
+    if needs_key_records(&run) {
         let classifier = build_classifier(&run, queue.max_header_size())?;
-        history = HistoryRead::of_selection(&run, classifier, fence).run(whole, stop).await?;
+        key_records = KeyRecordRead::of_selection(&run, classifier, fence).run(whole, stop).await?;
     }
-    let counter = build_counter(&run, queue.max_header_size(), fence, history.clone())?
+    let counter = build_counter(&run, queue.max_header_size(), fence, key_records.clone())?
         .with_capacity(MAX_EXACT_PLAN.max(run.criteria.fingerprints.len()));
     let visitor = PlanVisitor { counter, withheld: run.withheld };
     let CoveredScan { mut visitor, coverage, .. } =
-        scan_in_key_order(queue, history.as_ref(), run.limits.scan, stop, visitor).await?;
+        scan_in_key_order(queue, key_records.as_ref(), run.limits.scan, stop, visitor).await?;
     visitor.counter.cover_long_groups(&run.criteria, run.limits.messages);
     Ok(CountedSelection { counter: visitor.counter, coverage })
 }
 
 /// Joins the broker's check and the result of the read, which is missing if the check forbids the run.
-pub(crate) async fn complete_plan(
+pub async fn complete_plan(
     queue: &dyn DeadLetterQueue,
     run: &RunSettings,
     check: &dyn PlanCheck,
@@ -281,21 +272,21 @@ fn check_selection(counter: &SelectionCounter, run: &RunSettings, ready: Option<
 }
 
 /// A hash of the pace and the replay guard of a run.
-pub(crate) fn settings_hash(run: &RunSettings) -> String {
+pub fn settings_hash(run: &RunSettings) -> String {
     plan::hash::hash("", &run.pace, &run.guard, &[], &[])
 }
 
-pub(crate) fn build_counter(
+pub fn build_counter(
     run: &RunSettings,
     max_header_size: u32,
     fence: RunFence,
-    history: Option<SharedHistory>,
+    key_records: Option<SharedKeyRecords>,
 ) -> Result<SelectionCounter, ExpressionError> {
-    let classifier = build_classifier(run, max_header_size)?.with_history(history);
+    let classifier = build_classifier(run, max_header_size)?.with_key_records(key_records);
     Ok(SelectionCounter::new(classifier, fence, &run.audit_headers))
 }
 
-pub(crate) fn build_classifier(
+pub fn build_classifier(
     run: &RunSettings,
     max_header_size: u32,
 ) -> Result<ReplayClassifier, ExpressionError> {

@@ -3,42 +3,41 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use redrive_brokers::interface::Broker;
 use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::{PlannedFacts, RunSettings};
 use redrive_replay::settings::ReplayTarget;
-
-use crate::brokers::interface::Broker;
-use crate::resources::{ReplayPlan, StoredFacts};
+use redrive_resources::{ReplayPlan, StoredFacts};
 
 /// Everything about a replay that does not change while a worker runs.
-pub(crate) struct WorkerPlan {
-    pub(crate) broker: Arc<dyn Broker>,
+pub struct WorkerPlan {
+    pub broker: Arc<dyn Broker>,
     /// The settings, with the limit of messages that is in force.
-    pub(crate) run: RunSettings,
+    pub run: RunSettings,
     /// The plan as users have seen it.
-    pub(crate) shown: ReplayPlan,
+    pub shown: ReplayPlan,
     /// The fingerprints of an exact plan, or the planned groups. The worker compares them with the digest in `shown`.
-    pub(crate) messages: Option<Arc<PlannedMessages>>,
+    pub messages: Option<Arc<PlannedMessages>>,
     /// The broker that has the queues, if it is known.
-    pub(crate) broker_id: Option<String>,
-    pub(crate) retry_queues: Vec<String>,
+    pub broker_id: Option<String>,
+    pub retry_queues: Vec<String>,
     /// Whether a moved message that fails is retried before it is a dead letter again.
-    pub(crate) has_retries: bool,
+    pub has_retries: bool,
     /// Whether the application handles failures itself, and may drop Redrive's headers.
-    pub(crate) may_drop_headers: bool,
+    pub may_drop_headers: bool,
     /// The deadline counts from this time until the first message moves.
-    pub(crate) admitted: Timestamp,
+    pub admitted: Timestamp,
 }
 
 impl WorkerPlan {
     /// Whether `messages` match the digest in the plan.
-    pub(in crate::replay_worker) fn is_intact(&self) -> bool {
+    pub(crate) fn is_intact(&self) -> bool {
         self.shown.stored_digest() == self.messages.as_ref().map(|all| all.digest())
     }
 
     /// Adds the facts of the plan to the settings. `messages` remains only for an exact plan.
-    pub(in crate::replay_worker) fn bound(mut self) -> Self {
+    pub fn bound(mut self) -> Self {
         let groups = self.messages.take_if(|_| self.shown.moves_groups());
         // The cut-off can't exclude the older messages that fail after the plan.
         if groups.is_some() && self.run.target == ReplayTarget::Discard {
@@ -60,12 +59,12 @@ impl WorkerPlan {
         self
     }
 
-    pub(in crate::replay_worker) fn limit(&self) -> Option<i64> {
+    pub fn limit(&self) -> Option<i64> {
         self.run.limits.messages.map(u64::cast_signed)
     }
 
     /// How many messages there are to move.
-    pub(in crate::replay_worker) fn total(&self) -> i64 {
+    pub fn total(&self) -> i64 {
         self.shown.matching.min(self.limit().unwrap_or(i64::MAX))
     }
 }

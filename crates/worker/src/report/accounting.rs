@@ -3,30 +3,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::plan::messages::{PlanChecklist, PlanPosition};
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::settings::{KeptReason, MessageDecision, RunFence};
+use redrive_resources::{ReplayProgress, StayReason, StayedMessages};
 
-use crate::replay_worker::transfer::UnmovedMessages;
-use crate::resources::{ReplayProgress, StayReason, StayedMessages};
+use crate::transfer::UnmovedMessages;
 
 /// Counts the planned messages of a queue that have not moved.
-pub(in crate::replay_worker) struct RemainingMessages {
+pub(crate) struct RemainingMessages {
     checklist: PlanChecklist,
     withheld: BTreeSet<PlanPosition>,
     classifier: ReplayClassifier,
     fence: RunFence,
-    pub(in crate::replay_worker) by_reason: BTreeMap<StayReason, i64>,
+    pub by_reason: BTreeMap<StayReason, i64>,
 }
 
 impl RemainingMessages {
-    pub(in crate::replay_worker) fn new(
-        checklist: &PlanChecklist,
-        classifier: ReplayClassifier,
-        fence: RunFence,
-    ) -> Self {
+    pub(crate) fn new(checklist: &PlanChecklist, classifier: ReplayClassifier, fence: RunFence) -> Self {
         Self {
             checklist: checklist.to_recount(),
             withheld: checklist.withheld().clone(),
@@ -37,7 +33,7 @@ impl RemainingMessages {
     }
 
     /// Counts a message for the first plan that lists it.
-    pub(in crate::replay_worker) fn add_to_its_plan(plans: &mut [Self], message: Message) {
+    pub(crate) fn add_to_its_plan(plans: &mut [Self], message: Message) {
         let fingerprint = Fingerprint::of(&message);
         for plan in plans {
             if let Some(position) = plan.checklist.find(fingerprint, 0) {
@@ -75,10 +71,10 @@ fn to_stay_reason(why: KeptReason) -> Option<StayReason> {
 }
 
 /// The planned messages that a read has found.
-pub(in crate::replay_worker) struct FoundMessages {
-    pub(in crate::replay_worker) by_reason: BTreeMap<StayReason, i64>,
+pub(crate) struct FoundMessages {
+    pub by_reason: BTreeMap<StayReason, i64>,
     /// The reason for all other messages. `None` if the read proves that they have left the queue.
-    pub(in crate::replay_worker) unseen: Option<StayReason>,
+    pub unseen: Option<StayReason>,
 }
 
 impl Default for FoundMessages {
@@ -89,7 +85,7 @@ impl Default for FoundMessages {
 
 impl FoundMessages {
     /// The run never touches the messages `above_limit`, so it does not look for them.
-    pub(in crate::replay_worker) fn in_last_pass(
+    pub(crate) fn in_last_pass(
         checklist: &PlanChecklist,
         unmoved: &UnmovedMessages,
         mut above_limit: i64,
@@ -112,7 +108,7 @@ impl FoundMessages {
 
 /// Sets the counts of the messages that have not moved, so that all counts add up to `planned`. At most `limit` can
 /// have moved.
-pub(in crate::replay_worker) fn account(
+pub(crate) fn account(
     planned: i64,
     limit: i64,
     FoundMessages { mut by_reason, unseen }: FoundMessages,

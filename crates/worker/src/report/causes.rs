@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use redrive_replay::results::progress::EvidenceGrade;
 use redrive_replay::results::returns::ReturnCauses;
 use redrive_replay::run::PartState;
+use redrive_resources::conditions::cut;
+use redrive_resources::{CauseCount, CauseResult, MAX_SUMMARY, ReplayPlan};
 
 use super::verdict::Verdict;
-use crate::resources::conditions::cut;
-use crate::resources::{CauseCount, CauseResult, MAX_SUMMARY, ReplayPlan};
 
 /// The moved messages of each cause, without their results.
 pub(super) fn to_moved_causes(plan: &[CauseCount], replayed: &BTreeMap<u8, u64>) -> Vec<CauseResult> {
@@ -33,7 +33,7 @@ pub(super) fn to_replayed_by_cause(plan: &[CauseCount], saved: &[CauseResult]) -
 ///
 /// Any cause may have the messages that are unfinished or suspected, or whose earlier cause is unknown, so they count
 /// against each.
-pub(in crate::replay_worker) fn to_cause_results(
+pub(crate) fn to_cause_results(
     plan: &ReplayPlan,
     state: &PartState,
     verdict: &Verdict<'_>,
@@ -67,7 +67,7 @@ pub(in crate::replay_worker) fn to_cause_results(
             EvidenceGrade::Contradicted => {}
         }
         result.failed_again = failed.cast_signed();
-        let to_count = |(cause, count): (&redrive_replay::cause::Cause, u64)| CauseCount {
+        let to_count = |(cause, count): (&redrive_dead_letter::cause::Cause, u64)| CauseCount {
             id: cause.id(),
             summary: cut(cause.summary(), MAX_SUMMARY),
             count: count.cast_signed(),

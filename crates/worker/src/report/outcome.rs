@@ -1,17 +1,17 @@
 //! How a run ended, as the status reports it.
 
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::preflight::STAYING_FINDINGS;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
-use redrive_replay::words::BrokerWords;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{ProgressOutcome, ReplayOperation, ReplayProgress, StayReason};
 use redrive_topology::finding_code::FindingCode;
 
-use crate::replay_worker::plan::WorkerPlan;
-use crate::replay_worker::store::RequestedEnd;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{ProgressOutcome, ReplayOperation, ReplayProgress, StayReason};
+use crate::plan::WorkerPlan;
+use crate::store::RequestedEnd;
 
 /// What is known about planned messages that a leased queue has not delivered.
 const NOT_FOUND: &str = "were not found (hidden or taken by another reader, or expired)";
@@ -24,16 +24,13 @@ const MAY_BE_SPLIT: &str =
     "a group may be split: its rest is then still in the queue, ahead of any messages that fail again";
 
 /// Repeats the warning about identical messages for an automatic replay, because no user reviews its plan.
-pub(in crate::replay_worker) fn with_unreviewed_warning(
-    ended: ProgressOutcome,
-    plan: &WorkerPlan,
-) -> ProgressOutcome {
+pub(crate) fn with_unreviewed_warning(ended: ProgressOutcome, plan: &WorkerPlan) -> ProgressOutcome {
     let warning = plan.run.criteria.recovery.as_ref().and(plan.shown.finding(FindingCode::CollidingIds));
     warning.into_iter().fold(ended, ProgressOutcome::with)
 }
 
 /// The outcome without its counts.
-pub(in crate::replay_worker) fn outcome_of(
+pub(crate) fn outcome_of(
     ended: ReplayOutcome,
     requested_end: Option<RequestedEnd>,
     plan: &WorkerPlan,
@@ -94,7 +91,7 @@ fn deadline_exceeded(names: SettingNames, words: BrokerWords) -> ProgressOutcome
 }
 
 /// Adds the counts to the outcome of a run that has begun, and has ended early.
-pub(in crate::replay_worker) fn with_counts(
+pub(crate) fn with_counts(
     ended: ProgressOutcome,
     plan: &WorkerPlan,
     progress: &ReplayProgress,
@@ -114,7 +111,7 @@ pub(in crate::replay_worker) fn with_counts(
 }
 
 /// The outcome of a run that has reached its fence or its limit.
-pub(in crate::replay_worker) fn at_end(
+pub(crate) fn at_end(
     ended: ReplayOutcome,
     plan: &WorkerPlan,
     progress: &mut ReplayProgress,

@@ -4,16 +4,16 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use redrive_brokers::interface::Transfer;
 use redrive_replay::run::PartState;
+use redrive_resources::conditions::{now, shortened};
+use redrive_resources::{ByteString, ProgressOutcome, ReplayProgress};
 use tokio::time::Instant;
 
 use super::state::{Conclusion, StatusPlan, WorkerState};
-use crate::brokers::interface::Transfer;
-use crate::replay_worker::audit::{AuditRecord, StatusLog};
-use crate::replay_worker::store::{ReplayStore, StoreError};
-use crate::replay_worker::transfer::SharedChecklist;
-use crate::resources::conditions::{now, shortened};
-use crate::resources::{ByteString, ProgressOutcome, ReplayProgress};
+use crate::audit::{AuditRecord, StatusLog};
+use crate::store::{ReplayStore, StoreError};
+use crate::transfer::SharedChecklist;
 
 /// The age of the last write after which changes are written without a checkpoint.
 const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
@@ -23,7 +23,7 @@ const LARGE_WRITE_INTERVAL: Duration = Duration::from_secs(6);
 const LARGE_RECORDS: usize = 64 << 10;
 
 /// The progress that a worker has to report, and what it has already reported.
-pub(in crate::replay_worker) struct Progress {
+pub(crate) struct Progress {
     store: Arc<dyn ReplayStore>,
     checklist: Option<SharedChecklist>,
     plan: StatusPlan,
@@ -43,7 +43,7 @@ struct WrittenProgress {
 
 impl Progress {
     /// Resumes from the saved progress.
-    pub(in crate::replay_worker) fn new(
+    pub(crate) fn new(
         store: Arc<dyn ReplayStore>,
         plan: StatusPlan,
         checklist: Option<SharedChecklist>,
@@ -67,7 +67,7 @@ impl Progress {
     }
 
     /// From now on, each write names the stopped nodes that this transfer sees.
-    pub(in crate::replay_worker) fn report_outages_of(&self, transfer: Arc<dyn Transfer>) {
+    pub(crate) fn report_outages_of(&self, transfer: Arc<dyn Transfer>) {
         self.transfer.get_or_init(|| transfer);
     }
 
@@ -83,31 +83,31 @@ impl Progress {
     }
 
     /// Changes the state for the next write.
-    pub(in crate::replay_worker) fn update<T>(&self, change: impl FnOnce(&mut WorkerState) -> T) -> T {
+    pub(crate) fn update<T>(&self, change: impl FnOnce(&mut WorkerState) -> T) -> T {
         change(&mut self.state.lock())
     }
 
-    pub(in crate::replay_worker) fn conclude(&self, change: impl FnOnce(&mut Conclusion)) {
+    pub(crate) fn conclude(&self, change: impl FnOnce(&mut Conclusion)) {
         change(&mut self.state.lock().conclusion);
     }
 
     /// As the run has last reported it, or else as an earlier worker has saved it.
-    pub(in crate::replay_worker) fn part(&self) -> PartState {
+    pub(crate) fn part(&self) -> PartState {
         self.state.lock().part.clone()
     }
 
-    pub(in crate::replay_worker) fn to_status(&self) -> ReplayProgress {
+    pub(crate) fn to_status(&self) -> ReplayProgress {
         self.state.lock().to_status(&self.plan)
     }
 
     /// Adds audit records to the next write.
-    pub(in crate::replay_worker) fn keep_records(&self, records: &[AuditRecord]) {
+    pub(crate) fn keep_records(&self, records: &[AuditRecord]) {
         let mut log = self.records.lock();
         records.iter().for_each(|record| log.add(record));
     }
 
     /// Writes the progress if it has changed and the write interval has passed.
-    pub(in crate::replay_worker) async fn write_if_changed(&self) -> Result<(), StoreError> {
+    pub(crate) async fn write_if_changed(&self) -> Result<(), StoreError> {
         let mut written = self.written.lock().await;
         let can_wait = written.progress.as_ref().is_some_and(|last| {
             last.audit_records.as_ref().is_some_and(|records| records.0.len() > LARGE_RECORDS) && {
@@ -122,18 +122,18 @@ impl Progress {
     }
 
     /// Writes the progress if it has changed, and returns once it is durable.
-    pub(in crate::replay_worker) async fn write_now(&self) -> Result<(), StoreError> {
+    pub(crate) async fn write_now(&self) -> Result<(), StoreError> {
         self.write(&mut *self.written.lock().await).await
     }
 
     /// Saves the state with the checkpoint that the run has reported, and returns once it is durable.
-    pub(in crate::replay_worker) async fn checkpoint(&self) -> Result<(), StoreError> {
+    pub(crate) async fn checkpoint(&self) -> Result<(), StoreError> {
         self.update(|state| state.last_checkpoint = Some(now()));
         self.write_now().await
     }
 
     /// Records the outcome, and writes it.
-    pub(in crate::replay_worker) async fn end(&self, outcome: &ProgressOutcome) -> Result<(), StoreError> {
+    pub(crate) async fn end(&self, outcome: &ProgressOutcome) -> Result<(), StoreError> {
         self.update(|state| state.outcome = Some(outcome.clone()));
         self.write_now().await
     }

@@ -1,61 +1,61 @@
 //! The state of a worker. Its status is derived from it, and read back only to resume.
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::engine::outcome::{Checkpoint, Counts};
 use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::policy::PolicyFindings;
 use redrive_replay::run::{PartActivity, PartState};
 use redrive_replay::settings::RunFence;
-use redrive_replay::time::TimestampExt;
+use redrive_resources::conditions::{cut, shortened};
+use redrive_resources::{
+    CauseCount, CauseResult, ProgressOutcome, ReplayProgress, StageFields, StayedMessages, Time,
+};
 
 use super::causes::{to_moved_causes, to_replayed_by_cause};
-use crate::resources::conditions::{cut, shortened};
-use crate::resources::{
-    self, CauseCount, CauseResult, ProgressOutcome, ReplayProgress, StageFields, StayedMessages, Time,
-};
 
 /// What the status needs of the plan.
 #[derive(Debug, Default)]
-pub(in crate::replay_worker) struct StatusPlan {
+pub(crate) struct StatusPlan {
     /// The number of messages to move.
-    pub(in crate::replay_worker) total: i64,
-    pub(in crate::replay_worker) causes: Vec<CauseCount>,
+    pub total: i64,
+    pub causes: Vec<CauseCount>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::replay_worker) struct WorkerState {
-    pub(in crate::replay_worker) part: PartState,
-    pub(in crate::replay_worker) audit: AuditCounts,
+pub(crate) struct WorkerState {
+    pub part: PartState,
+    pub audit: AuditCounts,
     /// The exits that this worker and earlier ones have seen.
-    pub(in crate::replay_worker) exits: UnverifiedExits,
-    pub(in crate::replay_worker) target_depth_before: Option<i64>,
-    pub(in crate::replay_worker) last_checkpoint: Option<Time>,
-    pub(in crate::replay_worker) conclusion: Conclusion,
-    pub(in crate::replay_worker) outcome: Option<ProgressOutcome>,
+    pub exits: UnverifiedExits,
+    pub target_depth_before: Option<i64>,
+    pub last_checkpoint: Option<Time>,
+    pub conclusion: Conclusion,
+    pub outcome: Option<ProgressOutcome>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::replay_worker) struct AuditCounts {
-    pub(in crate::replay_worker) audited: Option<i64>,
-    pub(in crate::replay_worker) unaudited: Option<i64>,
-    pub(in crate::replay_worker) error: Option<String>,
+pub(crate) struct AuditCounts {
+    pub audited: Option<i64>,
+    pub unaudited: Option<i64>,
+    pub error: Option<String>,
 }
 
 /// What the reads after the last pass have found.
 #[derive(Clone, Debug, Default)]
-pub(in crate::replay_worker) struct Conclusion {
-    pub(in crate::replay_worker) stayed: Vec<StayedMessages>,
+pub(crate) struct Conclusion {
+    pub stayed: Vec<StayedMessages>,
     /// Whether the messages that the engine knows as unroutable were rejected by their target.
-    pub(in crate::replay_worker) has_no_routes: bool,
+    pub has_no_routes: bool,
     /// Replaces the engine's count.
-    pub(in crate::replay_worker) disappeared: Option<Option<i64>>,
+    pub disappeared: Option<Option<i64>>,
     /// Replaces the policies' count.
-    pub(in crate::replay_worker) unfinished: Option<u64>,
+    pub unfinished: Option<u64>,
     /// Originals that are in the queue again, beyond those that the engine has counted.
-    pub(in crate::replay_worker) leftovers: u64,
+    pub leftovers: u64,
     /// Moved records that are outdated, beyond those that the run has counted.
-    pub(in crate::replay_worker) outdated: u64,
-    pub(in crate::replay_worker) causes: Vec<CauseResult>,
+    pub outdated: u64,
+    pub causes: Vec<CauseResult>,
 }
 
 impl WorkerState {
@@ -160,7 +160,7 @@ fn from_checkpoint(
     Checkpoint { fence, counts, started, under_way, in_flight }: &Checkpoint,
 ) -> ReplayProgress {
     ReplayProgress {
-        fence: Some(resources::Fence { count: to_number(fence.count), time: to_time(fence.time) }),
+        fence: Some(redrive_resources::Fence { count: to_number(fence.count), time: to_time(fence.time) }),
         started: started.map(to_time),
         under_way: to_number(*under_way),
         in_flight: to_number(*in_flight),
@@ -209,11 +209,11 @@ fn to_checkpoint(progress: &ReplayProgress) -> Option<Checkpoint> {
 }
 
 /// How long the remaining messages take at this rate, in whole seconds.
-fn time_left(messages: i64, rate: f64) -> Option<resources::Duration> {
+fn time_left(messages: i64, rate: f64) -> Option<redrive_resources::Duration> {
     let messages = u32::try_from(messages.max(0)).ok()?;
     let seconds = (f64::from(messages) / rate).ceil().max(1.0);
     // An estimate of more than ten years is useless.
-    (seconds < 86_400.0 * 3_650.0).then(|| resources::Duration::from_secs(seconds as i64))
+    (seconds < 86_400.0 * 3_650.0).then(|| redrive_resources::Duration::from_secs(seconds as i64))
 }
 
 #[cfg(test)]
@@ -257,8 +257,8 @@ mod tests {
 
     #[test]
     fn time_left_is_the_remaining_messages_divided_by_the_rate() {
-        assert_eq!(time_left(100, 20.0), Some(resources::Duration::from_secs(5)));
-        assert_eq!(time_left(0, 20.0), Some(resources::Duration::from_secs(1)));
+        assert_eq!(time_left(100, 20.0), Some(redrive_resources::Duration::from_secs(5)));
+        assert_eq!(time_left(0, 20.0), Some(redrive_resources::Duration::from_secs(1)));
         assert_eq!(time_left(i64::MAX, 0.1), None);
     }
 }

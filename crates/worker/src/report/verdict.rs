@@ -2,25 +2,24 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::results::progress::EvidenceGrade;
 use redrive_replay::results::returns::ReturnCauses;
 use redrive_replay::run::FinalCheck;
-use redrive_replay::words::BrokerWords;
-
-use crate::resources::conditions::{ReplayReason, now};
-use crate::resources::{self, ProgressOutcome};
+use redrive_resources::ProgressOutcome;
+use redrive_resources::conditions::{ReplayReason, now};
 
 const CONTRADICTED: &str = "messages have failed after they counted as finished";
 
 /// The check for failures at the end of a replay, with what the worker knows in addition.
-pub(in crate::replay_worker) struct Verdict<'a> {
-    pub(in crate::replay_worker) check: &'a FinalCheck,
-    pub(in crate::replay_worker) causes: ReturnCauses,
-    pub(in crate::replay_worker) exits: &'a UnverifiedExits,
-    pub(in crate::replay_worker) has_retry_queues: bool,
-    pub(in crate::replay_worker) is_automatic: bool,
-    pub(in crate::replay_worker) words: BrokerWords,
+pub(crate) struct Verdict<'a> {
+    pub check: &'a FinalCheck,
+    pub causes: ReturnCauses,
+    pub exits: &'a UnverifiedExits,
+    pub has_retry_queues: bool,
+    pub is_automatic: bool,
+    pub words: BrokerWords,
 }
 
 impl Verdict<'_> {
@@ -30,7 +29,7 @@ impl Verdict<'_> {
     }
 
     /// Why more messages than the counted ones may have failed again.
-    pub(in crate::replay_worker) fn gap(&self) -> Option<String> {
+    pub(crate) fn gap(&self) -> Option<String> {
         let FinalCheck { returned, suspected, .. } = self.check;
         let messages = self.words.messages;
         let unidentified = (*suspected > 0).then(|| {
@@ -46,7 +45,7 @@ impl Verdict<'_> {
 
     /// "None failed again" needs proof that all are finished, a complete count, and exits that all lead to the counted
     /// queues.
-    pub(in crate::replay_worker) fn add_to(&self, reached: ProgressOutcome) -> ProgressOutcome {
+    pub(crate) fn add_to(&self, reached: ProgressOutcome) -> ProgressOutcome {
         let FinalCheck { returned, unfinished, grade, waited, .. } = self.check;
         let is_uncertain = self.exits.describe().is_some() || *unfinished > 0;
         let waited = span(waited.unwrap_or_default());
@@ -104,7 +103,7 @@ impl Verdict<'_> {
 
 /// The outcome of a replay that was ended on request during its final wait. A cancellation is no failure, but hides none
 /// either.
-pub(in crate::replay_worker) fn ended_before_count(
+pub(crate) fn ended_before_count(
     reached: ProgressOutcome,
     requested: ReplayReason,
     causes: Option<String>,
@@ -124,26 +123,23 @@ pub(in crate::replay_worker) fn ended_before_count(
 }
 
 /// Names the exits that moved messages may have taken unnoticed. An exit that has begun to drop them is a failure.
-pub(in crate::replay_worker) fn with_exits(
-    ended: ProgressOutcome,
-    exits: &UnverifiedExits,
-) -> ProgressOutcome {
+pub(crate) fn with_exits(ended: ProgressOutcome, exits: &UnverifiedExits) -> ProgressOutcome {
     let Some(described) = exits.describe() else { return ended };
     let clause = format!("not verified: {described}");
     if exits.dropped.is_some() { ended.with_failure(&clause) } else { ended.with(&clause) }
 }
 
-fn span(time: Duration) -> resources::Duration {
-    resources::Duration::from_secs(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
+fn span(time: Duration) -> redrive_resources::Duration {
+    redrive_resources::Duration::from_secs(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
 }
 
 #[cfg(test)]
 mod tests {
+    use redrive_brokers::interface::Capabilities;
     use redrive_replay::count::Count;
     use rstest::rstest;
 
     use super::*;
-    use crate::brokers::interface::Capabilities;
 
     #[rstest]
     #[case::cancelled(ReplayReason::Completed, ReplayReason::Cancelled, ReplayReason::Cancelled)]

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::run::{Part, PartState};
+use redrive_resources::ProgressOutcome;
 
 use super::{Worker, WorkerEnd};
-use crate::replay_worker::report::causes::to_cause_results;
-use crate::replay_worker::report::outcome::{at_end, outcome_of, with_counts, with_unreviewed_warning};
-use crate::replay_worker::report::verdict::{Verdict, ended_before_count, with_exits};
-use crate::resources::ProgressOutcome;
+use crate::report::causes::to_cause_results;
+use crate::report::outcome::{at_end, outcome_of, with_counts, with_unreviewed_warning};
+use crate::report::verdict::{Verdict, ended_before_count, with_exits};
 
 const MAX_LISTED_RECORDS: usize = 20;
 

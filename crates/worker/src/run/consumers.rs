@@ -1,12 +1,12 @@
 //! Reads how far the consumers of a part have got.
 
 use futures::future::try_join_all;
+use redrive_brokers::interface::{BrokerError, unless_missing};
 use redrive_replay::evidence::{ConsumerSample, Evidence};
 use redrive_replay::recovery::adaptive::TargetSample;
 use redrive_replay::results::progress::{ConsumerProgress, ProgressSample, QueuePosition};
 
 use super::task::{ReplayTask, log_unknown_depth};
-use crate::brokers::interface::{BrokerError, unless_missing};
 
 impl ReplayTask {
     /// If an earlier worker has moved messages, the queues no longer show what they had before. In a target with a TTL

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use redrive_brokers::interface::TransferFacts;
 use redrive_replay::engine::{EngineOptions, ReadExtent};
-use redrive_replay::keys::SharedHistory;
+use redrive_replay::keys::SharedKeyRecords;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::policy::{AdaptiveMode, PartFacts};
 use redrive_replay::recovery::adaptive::AdaptiveSettings;
@@ -12,22 +13,21 @@ use redrive_replay::run::{Part, PartState};
 use redrive_replay::selection::ExpressionError;
 use redrive_replay::selection::classifier::{PlanScope, ReplayClassifier};
 use redrive_replay::settings::{Limits, RunFence, RunGuard};
+use redrive_resources::{ReplayOperation, ReplayPlan};
 use redrive_topology::finding_code::FindingCode;
 
 use super::leased::to_leased_run;
 use super::task::ReplayTask;
-use crate::brokers::interface::TransferFacts;
-use crate::replay_worker::plan::{WorkerPlan, build_classifier};
-use crate::replay_worker::transfer::{PlannedCauses, TransferPart};
-use crate::resources::{ReplayOperation, ReplayPlan};
+use crate::plan::{WorkerPlan, build_classifier};
+use crate::transfer::{PlannedCauses, TransferPart};
 
 impl ReplayTask {
     fn transfer_facts(&self) -> Option<&TransferFacts> {
         Some(self.transfer()?.facts())
     }
 
-    fn history(&self) -> Option<SharedHistory> {
-        Some(self.discovered.history.as_ref()?.history.clone())
+    fn key_records(&self) -> Option<SharedKeyRecords> {
+        Some(self.discovered.key_records.as_ref()?.key_records.clone())
     }
 
     /// The requested settings with the current routes, as the classifier needs them.
@@ -141,7 +141,7 @@ impl ReplayTask {
         let size = max_header_size.or(self.transfer_facts().map(|facts| facts.max_header_size));
         Ok(build_classifier(&self.effective_settings(), size.unwrap_or_default())?
             .within(scope)
-            .with_history(self.history()))
+            .with_key_records(self.key_records()))
     }
 
     /// The worker must have started.
@@ -152,9 +152,16 @@ impl ReplayTask {
             self.discovered.depths_before.keys().filter(|_| !self.is_leased()).cloned().collect();
         let checklist = self.checklist.clone().inspect(|checklist| checklist.lock().rewind());
         let classifier = Box::new(self.classifier(None)?);
-        let history = self.discovered.history.clone();
-        Ok(TransferPart::new(transfer, classifier, self.returns.clone(), checklist, other_queues, history)
-            .with_causes(self.causes()))
+        let key_records = self.discovered.key_records.clone();
+        Ok(TransferPart::new(
+            transfer,
+            classifier,
+            self.returns.clone(),
+            checklist,
+            other_queues,
+            key_records,
+        )
+        .with_causes(self.causes()))
     }
 
     /// Reading the cause of each message takes time, and serves only a result that knows which have failed again.

@@ -2,6 +2,7 @@
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use redrive_brokers::interface::ScanError;
 use redrive_replay::count::Count;
 use redrive_replay::engine::EngineOptions;
 use redrive_replay::engine::outcome::ReplayOutcome;
@@ -9,9 +10,8 @@ use redrive_replay::run::{Part, ReturnQuery, Run, RunEvent, RunObservation};
 use tokio_util::sync::CancellationToken;
 
 use super::Worker;
-use crate::brokers::interface::ScanError;
-use crate::replay_worker::clock;
-use crate::replay_worker::transfer::{
+use crate::clock;
+use crate::transfer::{
     AuditedFields, DrivenRun, RunHost, RunSteering, RunTransfer, SurveyFindings, TransferJournal, drive,
 };
 

@@ -2,11 +2,11 @@
 
 use futures::future::BoxFuture;
 use redrive_replay::engine::outcome::Checkpoint;
+use redrive_resources::conditions::shortened;
 
-use crate::replay_worker::audit::{AuditTrail, Recorded};
-use crate::replay_worker::report::progress::Progress;
-use crate::replay_worker::transfer::{JournalError, MovedMessage, TransferJournal};
-use crate::resources::conditions::shortened;
+use crate::audit::{AuditTrail, Recorded};
+use crate::report::progress::Progress;
+use crate::transfer::{JournalError, MovedMessage, TransferJournal};
 
 pub(super) struct RunJournal<'a> {
     pub(super) trail: AuditTrail,

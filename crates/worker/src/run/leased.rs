@@ -3,9 +3,9 @@
 use redrive_replay::policy::LeasedRun;
 use redrive_replay::run::{PartState, ReplayStage};
 use redrive_replay::settings::RunGuard;
+use redrive_resources::ReplayOperation;
 
 use super::task::ReplayTask;
-use crate::resources::ReplayOperation;
 
 pub(super) fn to_leased_run(task: &ReplayTask, guard: &RunGuard, saved: &PartState) -> LeasedRun {
     let plan = &task.plan;

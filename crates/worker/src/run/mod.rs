@@ -23,14 +23,17 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::BoxStream;
+use redrive_brokers::interface::{BrokerError, Capabilities, ScanError};
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::evidence::Evidence;
 use redrive_replay::run::{Part, ReplayStage};
-use redrive_replay::time::TimestampExt;
+use redrive_resources::ProgressOutcome;
+use redrive_resources::conditions::ReplayReason;
 use tokio_util::sync::CancellationToken;
 
 use self::host::RunWorkers;
-pub(crate) use self::joint::{JointPlan, JointRun, MAX_JOINT_PARTS};
+pub use self::joint::{JointPlan, JointRun, MAX_JOINT_PARTS};
 use self::journal::RunJournal;
 use self::supervise::ReplaySupervision;
 use self::task::ReplayTask;
@@ -40,9 +43,6 @@ use super::plan::WorkerPlan;
 use super::report::progress::Progress;
 use super::report::state::StatusPlan;
 use super::store::{Directive, ReplayStore, RequestedEnd, StoreError};
-use crate::brokers::interface::{BrokerError, Capabilities, ScanError};
-use crate::resources::ProgressOutcome;
-use crate::resources::conditions::ReplayReason;
 
 /// The interval between checks for unsaved progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -58,7 +58,7 @@ const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How a worker ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum WorkerEnd {
+pub enum WorkerEnd {
     /// The replay is over, and never starts again.
     Finished(ProgressOutcome),
     /// The worker was stopped. Another one continues the run.
@@ -69,7 +69,7 @@ pub(crate) enum WorkerEnd {
 
 /// Why a worker failed. Another worker may succeed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum WorkerError {
+pub enum WorkerError {
     #[error(transparent)]
     Broker(#[from] ScanError),
     #[error(transparent)]
@@ -82,7 +82,7 @@ pub(crate) enum WorkerError {
 /// # Errors
 /// Errors that another attempt may resolve. A permanent failure is an outcome.
 #[tracing::instrument(name = "replay", skip_all, fields(name = plan.run.rewriting.request))]
-pub(crate) async fn work(
+pub async fn work(
     plan: WorkerPlan,
     store: Arc<dyn ReplayStore>,
     trail: AuditTrail,
@@ -114,7 +114,7 @@ pub(crate) async fn work(
 ///
 /// # Errors
 /// If the outcome can't be saved before the worker has to stop.
-pub(crate) async fn end_without_run(
+pub async fn end_without_run(
     store: Arc<dyn ReplayStore>,
     end: &RequestedEnd,
     stop: &CancellationToken,

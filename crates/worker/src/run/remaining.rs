@@ -2,26 +2,29 @@
 
 use std::time::Duration;
 
-use redrive_replay::message::Message;
+use redrive_brokers::interface::{DeadLetterQueue, MessageVisitor, OpenOptions, ScanError};
+use redrive_dead_letter::message::Message;
 use redrive_replay::run::{self, RunEvent};
 use redrive_replay::settings::RunFence;
+use redrive_resources::StayReason;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::host::RunWorkers;
 use super::{RETRY_DELAY, Worker};
-use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, OpenOptions, ScanError};
-use crate::replay_worker::plan::WorkerPlan;
-use crate::replay_worker::report::accounting::{FoundMessages, RemainingMessages, account};
-use crate::replay_worker::transfer::SharedChecklist;
-use crate::resources::StayReason;
+use crate::plan::WorkerPlan;
+use crate::report::accounting::{FoundMessages, RemainingMessages, account};
+use crate::transfer::SharedChecklist;
 
 /// How long the last reads wait for the broker or another reader, and how long they may delay a cancellation.
 const GRACE_PERIOD: Duration = Duration::from_secs(15);
 
-impl MessageVisitor for Vec<RemainingMessages> {
+/// The remaining messages of each plan that shares a read.
+struct RemainingOfPlans(Vec<RemainingMessages>);
+
+impl MessageVisitor for RemainingOfPlans {
     fn visit(&mut self, message: Message) {
-        RemainingMessages::add_to_its_plan(self, message);
+        RemainingMessages::add_to_its_plan(&mut self.0, message);
     }
 }
 
@@ -132,10 +135,10 @@ async fn find_remaining(
         }
         let mut is_complete = true;
         if queue.state().is_some() {
-            let scan = queue.scan(limit, stop, remaining).await?;
+            let scan = queue.scan(limit, stop, RemainingOfPlans(remaining)).await?;
             is_complete =
                 queue.count_ready().await? <= Some(limit) && !scan.coverage.may_miss_held_messages();
-            remaining = scan.visitor;
+            remaining = scan.visitor.0;
         }
         Ok(remaining
             .into_iter()

@@ -1,5 +1,6 @@
 //! Counts the moved messages that are dead letters again, without the run's session.
 
+use redrive_brokers::interface::{BrokerError, DeadLetterQueue, OpenOptions, ScanError};
 use redrive_replay::count::Count;
 use redrive_replay::results::returns::ReturnObservation;
 use redrive_replay::run::{CountUrgency, CountedReturns, ReturnQuery, RunEvent};
@@ -8,8 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::Worker;
 use super::host::RunWorkers;
 use super::task::LOCK_WAIT;
-use crate::brokers::interface::{BrokerError, DeadLetterQueue, OpenOptions, ScanError};
-use crate::replay_worker::transfer::ReturnTracker;
+use crate::transfer::ReturnTracker;
 
 impl RunWorkers<'_> {
     /// The returns of each query. An error is the reason for another attempt.

@@ -1,16 +1,16 @@
 //! Decides whether a run may start or continue. Hours may have passed since its plan. Pure.
 
+use redrive_brokers::interface::Transfer;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::exits::ExitKind;
 use redrive_replay::nats::target::DeliveredSubject;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::conditions::cut;
+use redrive_resources::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use crate::brokers::interface::Transfer;
-use crate::replay_worker::plan::WorkerPlan;
-use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
-use crate::resources::conditions::cut;
-use crate::resources::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
+use crate::plan::WorkerPlan;
+use crate::plan::findings::{check_originals, check_planned_originals};
 
 /// Why the first message must not move. A run that has started continues.
 pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {

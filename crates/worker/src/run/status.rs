@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::ExitWatch;
 use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::run::{PartActivity, PartState, ReplayStage};
+use redrive_resources::conditions::shortened;
 
 use super::Worker;
-use crate::brokers::interface::ExitWatch;
-use crate::resources::conditions::shortened;
 
 /// How long opening the queue may take before the status explains the wait.
 const SILENT_OPENING: Duration = Duration::from_secs(3);

@@ -6,11 +6,11 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayControls;
+use redrive_resources::conditions::ReplayReason;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::replay_worker::store::{Directive, RequestedEnd};
-use crate::resources::conditions::ReplayReason;
+use crate::store::{Directive, RequestedEnd};
 
 /// The current controls of a worker.
 pub(super) struct ReplaySupervision {

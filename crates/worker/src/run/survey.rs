@@ -2,14 +2,16 @@
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use redrive_replay::cause::Cause;
+use redrive_brokers::interface::{MessageVisitor, ScanError};
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure::Failure;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::header_types::read_integer;
+use redrive_dead_letter::rewrite::{header, replays};
+use redrive_dead_letter::time::from_epoch_millis;
 use redrive_replay::count::Count;
-use redrive_replay::dead_letter::failure::Failure;
-use redrive_replay::dead_letter::rewrite::{header, replays};
 use redrive_replay::keys::KeyId;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::header_types::read_integer;
 use redrive_replay::plan::messages::PlanChecklist;
 use redrive_replay::policy::{SurveyItem, SurveyResult};
 use redrive_replay::recovery::adaptive::{GroupKey, PacedMessage};
@@ -18,14 +20,12 @@ use redrive_replay::run::ReturnQuery;
 use redrive_replay::selection::ExpressionError;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::settings::{MessageDecision, RunFence};
-use redrive_replay::time::from_epoch_millis;
 use tokio_util::sync::CancellationToken;
 
 use super::Worker;
 use super::task::ReplayTask;
-use crate::brokers::interface::{MessageVisitor, ScanError};
-use crate::replay_worker::clock;
-use crate::replay_worker::transfer::SurveyFindings;
+use crate::clock;
+use crate::transfer::SurveyFindings;
 
 /// The findings that are passed to the run together.
 const BATCH: usize = 1_024;

@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_brokers::interface::{
+    BrokerError, DeadLetterQueue, ExitWatch, LockPolicy, OpenOptions, ScanError, Transfer,
+};
 use redrive_replay::plan::messages::PlanChecklist;
 use redrive_replay::results::returns::{EarlierMessages, ReturnCriteria};
 use redrive_replay::run::ReturnQuery;
 use redrive_replay::settings::ReplayTarget;
+use redrive_resources::ReplayProgress;
 
 use super::start::needs_duplicate_room;
-use crate::brokers::interface::{
-    BrokerError, DeadLetterQueue, ExitWatch, LockPolicy, OpenOptions, ScanError, Transfer,
-};
-use crate::replay_worker::keys::HistoryUpdates;
-use crate::replay_worker::plan::WorkerPlan;
-use crate::replay_worker::transfer::{ReturnTracker, SharedChecklist, left_in_queue};
-use crate::resources::ReplayProgress;
+use crate::keys::KeyRecordUpdates;
+use crate::plan::WorkerPlan;
+use crate::transfer::{ReturnTracker, SharedChecklist, left_in_queue};
 
 /// After this wait for a lock, the broker's statistics include the messages from before it.
 pub(super) const LOCK_WAIT: Duration = Duration::from_secs(6);
@@ -38,7 +38,7 @@ pub(super) struct DiscoveredFacts {
     /// Since when the ledger has recorded replays. Only an automatic replay needs it.
     pub(super) ledger_start: Option<Timestamp>,
     /// Set if the run must keep the order of keys, or know which records are outdated.
-    pub(super) history: Option<Arc<HistoryUpdates>>,
+    pub(super) key_records: Option<Arc<KeyRecordUpdates>>,
     /// The contents of the other failure queues.
     pub(super) depths_before: BTreeMap<String, EarlierMessages>,
 }

@@ -2,15 +2,15 @@
 //! body.
 
 use jiff::Timestamp;
-use redrive_replay::cause::Cause;
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::origin;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::rewrite::header;
-use redrive_replay::framework::FrameworkTable;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::{HeaderValue, Message, Properties, truncate};
+use redrive_dead_letter::origin;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::header;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::{HeaderValue, Message, Properties, truncate};
 use redrive_replay::plan::settings::RunSettings;
 
 /// A publisher can set the header to any text.
@@ -18,17 +18,17 @@ const MAX_REPLAY_ID: usize = 64;
 
 /// What an audit record tells of a message's past. It is read before the replay changes the message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct AuditedPast {
+pub struct AuditedPast {
     /// The id of its last replay.
-    pub(crate) previous_replay_id: Option<String>,
+    pub previous_replay_id: Option<String>,
     /// As `NAME=VALUE`. `None` unless the pipeline allows it, and then the following fields are `None` too.
-    pub(crate) key: Option<String>,
-    pub(crate) error_type: Option<String>,
-    pub(crate) failed: Option<Timestamp>,
+    pub key: Option<String>,
+    pub error_type: Option<String>,
+    pub failed: Option<Timestamp>,
 }
 
 #[derive(Default)]
-pub(crate) struct AuditedFields {
+pub struct AuditedFields {
     headers: Vec<String>,
     key: Option<KeyLocation>,
     queues: PipelineQueues,
@@ -36,7 +36,7 @@ pub(crate) struct AuditedFields {
 }
 
 impl AuditedFields {
-    pub(crate) fn of(run: &RunSettings) -> Self {
+    pub fn of(run: &RunSettings) -> Self {
         // The settings have dropped the headers with error texts.
         let is_dropped =
             |key: &KeyLocation| matches!(key, KeyLocation::Header(name) if !run.audit_headers.contains(name));
@@ -49,7 +49,7 @@ impl AuditedFields {
     }
 
     /// A message with these headers and the id, and with the origin as its exchange and routing key.
-    pub(in crate::replay_worker) fn extract(&self, message: &Message) -> Message {
+    pub fn extract(&self, message: &Message) -> Message {
         let (exchange, routing_key) = origin::arrival(message);
         let (exchange, routing_key) = origin::origin(message).map_or_else(
             || (exchange.to_owned(), routing_key.to_owned()),
@@ -62,7 +62,7 @@ impl AuditedFields {
         Message { exchange, routing_key, properties, ..Message::default() }
     }
 
-    pub(in crate::replay_worker) fn read_past(&self, message: &Message) -> AuditedPast {
+    pub(crate) fn read_past(&self, message: &Message) -> AuditedPast {
         let id = message.properties.header(header::ID).and_then(HeaderValue::as_text);
         let previous_replay_id = id.map(|id| truncate(id, MAX_REPLAY_ID).to_owned());
         let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };

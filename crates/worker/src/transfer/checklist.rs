@@ -10,7 +10,7 @@ use redrive_replay::settings::KeptReason;
 
 /// The classifier's thread finds messages in it, the driver checks them off, and the worker saves it.
 #[derive(Clone)]
-pub(crate) struct SharedChecklist {
+pub struct SharedChecklist {
     checklist: Arc<Mutex<PlanChecklist>>,
     unmoved: Arc<Mutex<UnmovedMessages>>,
 }
@@ -20,15 +20,15 @@ pub(crate) struct SharedChecklist {
 pub(crate) type UnmovedMessages = BTreeMap<PlanPosition, Option<KeptReason>>;
 
 impl SharedChecklist {
-    pub(crate) fn new(checklist: PlanChecklist) -> Self {
+    pub fn new(checklist: PlanChecklist) -> Self {
         Self { checklist: Arc::new(Mutex::new(checklist)), unmoved: Arc::default() }
     }
 
-    pub(crate) fn lock(&self) -> MutexGuard<'_, PlanChecklist> {
+    pub fn lock(&self) -> MutexGuard<'_, PlanChecklist> {
         self.checklist.lock()
     }
 
-    pub(crate) fn unmoved(&self) -> MutexGuard<'_, UnmovedMessages> {
+    pub fn unmoved(&self) -> MutexGuard<'_, UnmovedMessages> {
         self.unmoved.lock()
     }
 }

@@ -6,13 +6,14 @@ use std::cell::LazyCell;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
-use redrive_replay::dead_letter::broker_rules::record_key;
-use redrive_replay::dead_letter::rewrite::header;
-use redrive_replay::edit::{AppliedEdit, EditRecord};
+use redrive_brokers::interface::{Delivered, PendingPublish, Transfer};
+use redrive_dead_letter::broker_rules::record_key;
+use redrive_dead_letter::edit::{AppliedEdit, EditRecord};
+use redrive_dead_letter::kafka::record::RecordPosition;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{HeaderValue, Message, Outgoing, size};
+use redrive_dead_letter::rewrite::header;
 use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
-use redrive_replay::kafka::record::RecordPosition;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::{HeaderValue, Message, Outgoing, size};
 use redrive_replay::plan::messages::PlanPosition;
 use redrive_replay::policy::PartFacts;
 use redrive_replay::results::returns::ReturnKey;
@@ -25,7 +26,6 @@ use tokio::task::spawn_blocking;
 use self::leased::LeasedClassification;
 use super::audited::{AuditedFields, AuditedPast};
 use super::part::TransferPart;
-use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
 
 /// The parts of a selected message that are kept until it is settled.
 #[derive(Debug, Default)]
@@ -192,6 +192,26 @@ impl Classification {
         }
     }
 
+    /// What the run keeps of a selected message, before the classifier takes it.
+    fn read_content(&mut self, part: usize, message: &Message) -> MessageContent {
+        let original = Arc::new(match &self.audited {
+            Some(fields) => fields.extract(message),
+            None => without_body(message),
+        });
+        let past = self.audited.as_ref().map(|fields| fields.read_past(message)).unwrap_or_default();
+        let TransferPart { causes, tracking, .. } = &mut self.parts[part];
+        let cause =
+            causes.as_mut().map(|causes| causes.index_of(message, tracking.returns.criteria.context()));
+        MessageContent {
+            part,
+            cause,
+            keyed_record: keyed_record(message),
+            original,
+            past,
+            ..MessageContent::default()
+        }
+    }
+
     fn classify_found(
         &mut self,
         tag: Tag,
@@ -222,24 +242,8 @@ impl Classification {
         let Some(PartMatch { fingerprint, position, is_above_limit, .. }) = found else {
             return leave(self.reason_for_unplanned(&message, fence));
         };
-        let original = Arc::new(match &self.audited {
-            Some(fields) => fields.extract(&message),
-            None => without_body(&message),
-        });
-        let past = self.audited.as_ref().map(|fields| fields.read_past(&message)).unwrap_or_default();
-        let TransferPart { causes, tracking, .. } = &mut self.parts[part];
-        let cause =
-            causes.as_mut().map(|causes| causes.index_of(&message, tracking.returns.criteria.context()));
-        let content = MessageContent {
-            part,
-            cause,
-            fingerprint: Some(fingerprint),
-            position,
-            keyed_record: keyed_record(&message),
-            original,
-            past,
-            ..MessageContent::default()
-        };
+        let content =
+            MessageContent { fingerprint: Some(fingerprint), position, ..self.read_content(part, &message) };
         let return_key = ReturnKey::of(&message);
         match self.parts[part].classifier.classify(message, fence) {
             MessageDecision::Leave(why) => leave(why),

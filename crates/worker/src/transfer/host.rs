@@ -1,18 +1,17 @@
 //! What the driver asks of the worker that has started a run.
 
 use futures::future::BoxFuture;
+use redrive_brokers::interface::ScanError;
 use redrive_replay::count::Count;
 use redrive_replay::policy::SurveyItem;
 use redrive_replay::run::{ReturnQuery, Run, RunEvent, RunObservation};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use crate::brokers::interface::ScanError;
-
 /// Takes the findings of a survey while it reads.
-pub(crate) type SurveyFindings = mpsc::UnboundedSender<Vec<SurveyItem>>;
+pub type SurveyFindings = mpsc::UnboundedSender<Vec<SurveyItem>>;
 
-pub(crate) trait RunHost: Send + Sync {
+pub trait RunHost: Send + Sync {
     /// Shows the state of the run. It is called at most five times a second, before each checkpoint, and at the end.
     fn report(&self, run: &Run);
 

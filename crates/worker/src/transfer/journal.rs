@@ -5,20 +5,20 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use jiff::Timestamp;
-use redrive_replay::edit::EditRecord;
+use redrive_dead_letter::edit::EditRecord;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::engine::outcome::Checkpoint;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
 
 use super::audited::AuditedPast;
 
 /// One moved message as the audit trail keeps it: never the body.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct MovedMessage {
+pub struct MovedMessage {
     /// The message as it was read, without its body.
     pub message: Arc<Message>,
     /// Its last replay, its key and its failure.
-    pub(crate) past: AuditedPast,
+    pub past: AuditedPast,
     /// The exchange and routing key that it was published to; `None` for a discard.
     pub target: Option<(String, String)>,
     /// Its fingerprint in the replayed queue.
@@ -32,7 +32,7 @@ pub(crate) struct MovedMessage {
 }
 
 /// Stores audit records and checkpoints.
-pub(crate) trait TransferJournal: Send + Sync {
+pub trait TransferJournal: Send + Sync {
     /// Records moved messages, before they are acknowledged on the replayed queue. An error leaves them unacknowledged.
     fn record(&self, entries: Vec<MovedMessage>) -> BoxFuture<'_, Result<(), JournalError>>;
 
@@ -46,4 +46,4 @@ pub(crate) trait TransferJournal: Send + Sync {
 }
 
 /// The run shows it as the reason of its pause, and tries again.
-pub(crate) type JournalError = Box<dyn Error + Send + Sync>;
+pub type JournalError = Box<dyn Error + Send + Sync>;

@@ -16,53 +16,55 @@ mod returns;
 
 use std::sync::Arc;
 
+use redrive_brokers::interface::ScanError;
 use redrive_replay::run::{Part, Run};
 use redrive_replay::settings::ReplayControls;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::audited::{AuditedFields, AuditedPast};
-pub(crate) use self::checklist::{SharedChecklist, UnmovedMessages};
+pub use self::audited::AuditedFields;
+pub(crate) use self::audited::AuditedPast;
+pub use self::checklist::SharedChecklist;
+pub(crate) use self::checklist::UnmovedMessages;
 use self::driver::Driver;
-pub(crate) use self::host::{RunHost, SurveyFindings};
-pub(crate) use self::journal::MovedMessage;
-pub(crate) use self::journal::{JournalError, TransferJournal};
-pub(crate) use self::part::{PlannedCauses, TransferPart};
-pub(crate) use self::returns::{ReturnTracker, left_in_queue};
-use crate::brokers::interface::ScanError;
+pub use self::host::{RunHost, SurveyFindings};
+pub use self::journal::{JournalError, MovedMessage, TransferJournal};
+pub(crate) use self::part::PlannedCauses;
+pub use self::part::TransferPart;
+pub use self::returns::{ReturnTracker, left_in_queue};
 
 /// What the driver needs for the passes of a run.
-pub(crate) struct RunTransfer<'a> {
+pub struct RunTransfer<'a> {
     /// In the order of the run's parts. The first one connects. Empty for a run that opens no pass.
-    pub(crate) parts: Vec<TransferPart>,
+    pub parts: Vec<TransferPart>,
     /// The name of the replayed queue.
-    pub(crate) queue: String,
+    pub queue: String,
     /// Whether the run shares the queue with other replays between its passes, and so waits for the lock.
-    pub(crate) takes_turns: bool,
+    pub takes_turns: bool,
     /// If set, the journal gets only these fields of each message.
-    pub(crate) audited: Option<AuditedFields>,
-    pub(crate) journal: Option<&'a dyn TransferJournal>,
+    pub audited: Option<AuditedFields>,
+    pub journal: Option<&'a dyn TransferJournal>,
 }
 
 /// How a worker steers its run.
-pub(crate) struct RunSteering {
+pub struct RunSteering {
     /// Changes apply immediately.
-    pub(crate) controls: watch::Receiver<ReplayControls>,
+    pub controls: watch::Receiver<ReplayControls>,
     /// Each notification ends a pause of the replay guard.
-    pub(crate) test_requests: Arc<Notify>,
+    pub test_requests: Arc<Notify>,
     /// Settles the messages in flight, and leaves the rest to another worker.
-    pub(crate) stop: CancellationToken,
+    pub stop: CancellationToken,
 }
 
-pub(crate) struct DrivenRun {
-    pub(crate) parts: Vec<Part>,
+pub struct DrivenRun {
+    pub parts: Vec<Part>,
     /// Why the parts were handed over: an error that lasts until an administrator acts, or another reader that had the
     /// lock before the run began.
-    pub(crate) failure: Option<ScanError>,
+    pub failure: Option<ScanError>,
 }
 
 /// Returns when the run has ended. No message is unacknowledged then, and the session is closed.
-pub(crate) async fn drive(
+pub async fn drive(
     run: Run,
     transfer: RunTransfer<'_>,
     host: &dyn RunHost,

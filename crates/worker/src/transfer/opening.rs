@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
+use redrive_brokers::interface::{BrokerError, ScanError, SessionOutput, Transfer, TransferSession};
 use tokio::time::sleep;
-
-use crate::brokers::interface::{BrokerError, ScanError, SessionOutput, Transfer, TransferSession};
 
 const FIRST_DELAY: Duration = Duration::from_millis(500);
 const MAX_DELAY: Duration = Duration::from_secs(5);
@@ -91,7 +90,7 @@ impl SessionOpening {
         let Some(transfer) = self.transfer.clone() else { return };
         let attempt = OpeningAttempt {
             transfer,
-            output: self.output.next(),
+            output: self.output.for_next_session(),
             takes_turns: self.takes_turns,
             expected: self.expected,
         };

@@ -3,22 +3,22 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use redrive_replay::cause::Cause;
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::kafka::record::RecordPosition;
+use redrive_brokers::interface::Transfer;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::kafka::record::RecordPosition;
+use redrive_dead_letter::message::Message;
 use redrive_replay::keys::KeyState;
-use redrive_replay::message::Message;
 use redrive_replay::selection::classifier::MessageClassifier;
 
 use super::checklist::SharedChecklist;
 use super::returns::ReturnTracker;
-use crate::brokers::interface::Transfer;
-use crate::replay_worker::keys::HistoryUpdates;
+use crate::keys::KeyRecordUpdates;
 
 /// The maximum number of causes whose index is remembered.
 const MAX_KNOWN_CAUSES: usize = 1_000;
 
-pub(crate) struct TransferPart {
+pub struct TransferPart {
     pub(super) classifier: Box<dyn MessageClassifier>,
     /// Set if the result is to be reported by cause.
     pub(super) causes: Option<PlannedCauses>,
@@ -35,35 +35,35 @@ pub(super) struct PartTracking {
     /// The queues for dead letters that a check counts, in addition to the replayed one.
     pub(super) other_queues: Vec<String>,
     /// Each check updates it.
-    pub(super) history: Option<Arc<HistoryUpdates>>,
+    pub(super) key_records: Option<Arc<KeyRecordUpdates>>,
 }
 
 impl PartTracking {
     /// `record` is the id of a dead letter with a key.
     pub(super) fn is_outdated(&self, record: RecordPosition) -> bool {
-        let state = self.history.as_ref().and_then(|updates| updates.history.read().state_at(record));
+        let state = self.key_records.as_ref().and_then(|updates| updates.key_records.read().state_at(record));
         matches!(state, Some(KeyState::Outdated(_)))
     }
 
     /// Whether the selector for outdated records no longer takes it.
     pub(super) fn leaves_outdated(&self, record: RecordPosition) -> bool {
-        self.history.as_ref().is_some_and(|updates| {
-            let history = updates.history.read();
-            history.state_at(record).is_some_and(|state| !history.selector.takes(state))
+        self.key_records.as_ref().is_some_and(|updates| {
+            let key_records = updates.key_records.read();
+            key_records.state_at(record).is_some_and(|state| !key_records.selector.takes(state))
         })
     }
 }
 
 impl TransferPart {
-    pub(crate) fn new(
+    pub fn new(
         transfer: Arc<dyn Transfer>,
         classifier: Box<dyn MessageClassifier>,
         returns: ReturnTracker,
         checklist: Option<SharedChecklist>,
         other_queues: Vec<String>,
-        history: Option<Arc<HistoryUpdates>>,
+        key_records: Option<Arc<KeyRecordUpdates>>,
     ) -> Self {
-        let tracking = Arc::new(PartTracking { transfer, returns, checklist, other_queues, history });
+        let tracking = Arc::new(PartTracking { transfer, returns, checklist, other_queues, key_records });
         Self { classifier, causes: None, tracking }
     }
 

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
+use redrive_brokers::interface::{DeadLetterQueue, ScanError, Transfer};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
-use redrive_replay::message::Message;
 use redrive_replay::results::returns::{
     EarlierMessages, MovedKeys, ReturnCauses, ReturnCounter, ReturnCriteria, ReturnObservation,
 };
@@ -14,21 +15,18 @@ use redrive_replay::run::ReturnQuery;
 use redrive_replay::selection::log_scope::LogScope;
 use redrive_replay::settings::RunFence;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
-use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
-
-use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError, Transfer};
 
 /// Remembers the messages that a worker moves, and finds them again. Clones share the remembered messages.
 #[derive(Clone)]
-pub(crate) struct ReturnTracker {
-    pub(crate) criteria: ReturnCriteria,
+pub struct ReturnTracker {
+    pub criteria: ReturnCriteria,
     /// The maximum number of messages to read.
-    pub(crate) scan_limit: u64,
+    pub scan_limit: u64,
     /// The log to which the criteria's end offsets belong. Some brokers have no topic ids that would show it.
-    pub(crate) replayed_log: Option<String>,
+    pub replayed_log: Option<String>,
     /// Set once the broker has checked the run.
-    pub(crate) transfer: Option<Arc<dyn Transfer>>,
+    pub transfer: Option<Arc<dyn Transfer>>,
     names: SettingNames,
     /// Whether a return can be anywhere in the queue, so that each gap of a read may hide one.
     is_unordered: bool,
@@ -41,12 +39,7 @@ pub(crate) struct ReturnTracker {
 }
 
 impl ReturnTracker {
-    pub(crate) fn new(
-        criteria: ReturnCriteria,
-        scan_limit: u64,
-        names: SettingNames,
-        words: BrokerWords,
-    ) -> Self {
+    pub fn new(criteria: ReturnCriteria, scan_limit: u64, names: SettingNames, words: BrokerWords) -> Self {
         Self {
             words,
             criteria,
@@ -74,12 +67,12 @@ impl ReturnTracker {
     }
 
     /// Those that the engine has counted as possible duplicates.
-    pub(crate) fn possible_leftovers(&self) -> u64 {
+    pub fn possible_leftovers(&self) -> u64 {
         self.possible_leftovers.load(Ordering::Relaxed)
     }
 
     /// Why a read of the queue may have missed returns.
-    pub(crate) fn gap(&self, queue: &dyn DeadLetterQueue, coverage: &ReadCoverage) -> Option<String> {
+    pub fn gap(&self, queue: &dyn DeadLetterQueue, coverage: &ReadCoverage) -> Option<String> {
         let words = self.words;
         let name = queue.state().map(|_| queue.name())?;
         if self.is_unordered {
@@ -117,7 +110,7 @@ impl ReturnTracker {
     }
 
     /// Reads the queue, unless the read can't be complete.
-    pub(crate) async fn observe(
+    pub async fn observe(
         &self,
         queue: &dyn DeadLetterQueue,
         fence: RunFence,
@@ -171,7 +164,7 @@ impl ReturnTracker {
     }
 
     /// Why the returns that the last reads have found have failed.
-    pub(crate) fn causes(&self) -> ReturnCauses {
+    pub fn causes(&self) -> ReturnCauses {
         let mut all = ReturnCauses::default();
         self.found.lock().values().for_each(|found| all.merge(found.causes.clone()));
         all
@@ -186,7 +179,7 @@ impl ReturnTracker {
         all
     }
 
-    pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
+    pub fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
         let watch = self.transfer.as_ref().and_then(|transfer| transfer.exits());
         let has_crashed = watch.is_some_and(|watch| watch.may_have_leftovers());
         // A leftover equals a moved message, but has not failed again.
@@ -199,13 +192,7 @@ impl ReturnTracker {
     }
 }
 
-impl MessageVisitor for Vec<ReturnCounter> {
-    fn visit(&mut self, message: Message) {
-        ReturnCounter::add_to_all(self, message);
-    }
-}
-
 /// The messages that a run has left in the replayed queue.
-pub(crate) fn left_in_queue(query: &ReturnQuery) -> EarlierMessages {
+pub fn left_in_queue(query: &ReturnQuery) -> EarlierMessages {
     EarlierMessages { count: query.left_in_queue, were_read: true, may_include_returns: false }
 }

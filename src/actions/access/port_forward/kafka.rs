@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::kafka::KafkaOptions;
+use redrive_brokers::kafka::config::KafkaEndpoint;
+
 use super::servers::ServiceForwarder;
 use super::{BrokerAddress, ReachedBroker};
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
 use crate::actions::error::ActionError;
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::kafka::KafkaOptions;
-use crate::brokers::kafka::config::KafkaEndpoint;
 
 impl ReachedBroker {
     pub(super) async fn forward_kafka(

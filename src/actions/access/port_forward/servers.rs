@@ -7,12 +7,12 @@ use std::{fmt, io};
 
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
+use redrive_brokers::address_guard::{AddressGuard, PortForwarder};
 use tokio::sync::{OnceCell, watch};
 
 use super::{BrokerAddress, ForwardedPort, ReachedBroker, forward_address, is_reachable};
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
 use crate::actions::error::ActionError;
-use crate::brokers::address_guard::{AddressGuard, PortForwarder};
 
 const MAX_ADDRESSES: usize = 512;
 

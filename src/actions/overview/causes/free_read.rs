@@ -3,18 +3,18 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use redrive_replay::framework::FrameworkTable;
+use redrive_brokers::interface::Broker;
+use redrive_dead_letter::framework::FrameworkTable;
 use redrive_topology::routes::notes::list_names;
+use redrive_worker::clock::now;
+use redrive_worker::survey::SurveyCounter;
 use tokio_util::sync::CancellationToken;
 
 use super::{CauseRead, CauseReadError};
+use crate::actions::access::readable_queue::ReadableQueue;
 use crate::actions::overview::cache::{AnswerCache, CachedAnswer, OverviewAttempt};
 use crate::actions::overview::rows::{CauseList, DeadLetterOverview, OmissionReasons, QueueOverviewRow};
 use crate::actions::overview::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::Broker;
-use crate::replay_worker::clock::now;
-use crate::replay_worker::survey::SurveyCounter;
 
 /// An overview reads only the fullest queues, and only their first messages.
 const MAX_QUEUES: usize = 10;

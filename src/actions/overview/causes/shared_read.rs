@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use redrive_replay::inspection::coverage::ReadCoverage;
-use redrive_replay::message::Message;
+use redrive_resources::RetryPipeline;
+use redrive_worker::clock::now;
+use redrive_worker::survey::{MAX_MESSAGES, SurveyCounter};
 
 use super::{CauseRead, CauseReadOutcome, CauseReader, version_of};
-use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay_worker::clock::now;
-use crate::replay_worker::survey::{MAX_MESSAGES, SurveyCounter};
-use crate::resources::RetryPipeline;
 
 /// The overview has its own counter, because what a page sees depends on its user's rights.
 struct SharedVisitor<V> {

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use jiff::SignedDuration;
+use redrive_brokers::interface::{BrokerError, DiscoveredQueue};
 
 use super::{RoutesAnswer, VhostCounts, WatchedBroker, read_routes};
 use crate::actions::overview::cache::{CachedAnswer, OverviewAttempt};
-use crate::brokers::interface::{BrokerError, DiscoveredQueue};
 
 const ROUTES_AGE: SignedDuration = SignedDuration::from_mins(10);
 

@@ -1,15 +1,16 @@
 //! The causes in an inspection. Unlike those in a status they include error texts.
 
 use k8s_openapi::jiff::Timestamp;
-use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
-use redrive_replay::cause::header_spread::HeaderSpread;
-use redrive_replay::cause::message_statistics::MessageStatistics;
-use redrive_replay::cause::row::SeenPeriod;
-use redrive_replay::cause::{Cause, CauseExample, CauseGroup, CauseSummary, SharedValue, VariantSummary};
+use redrive_dead_letter::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_dead_letter::cause::header_spread::HeaderSpread;
+use redrive_dead_letter::cause::message_statistics::MessageStatistics;
+use redrive_dead_letter::cause::row::SeenPeriod;
+use redrive_dead_letter::cause::{
+    Cause, CauseExample, CauseGroup, CauseSummary, SharedValue, VariantSummary,
+};
 use redrive_replay::inspection::body_traits::TraitCount;
+use redrive_resources::timestamp;
 use serde::Serialize;
-
-use crate::resources::timestamp;
 
 /// A cause, or a row of similar causes, and its messages.
 #[derive(Clone, Debug, Default, Serialize)]

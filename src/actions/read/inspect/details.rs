@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use redrive_replay::cause::header_spread::HeaderStatistics;
-use redrive_replay::dead_letter::trace_link::{TraceUrl, trace_id};
-use redrive_replay::framework::{FrameworkTable, counted_headers, is_body_copy};
+use redrive_dead_letter::cause::header_spread::HeaderStatistics;
+use redrive_dead_letter::framework::{FrameworkTable, counted_headers, is_body_copy};
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::payload::Payload;
+use redrive_dead_letter::trace_link::{TraceUrl, trace_id};
 use redrive_replay::inspection::body_traits::BodyStatistics;
-use redrive_replay::message::{HeaderValue, Message};
-use redrive_replay::payload::Payload;
 
 use super::causes::{CauseReport, TraitReport};
-use crate::actions::header_names::HeaderNameSample;
+use crate::actions::read::header_names::HeaderNameSample;
 
 const MAX_TRACED_CAUSES: usize = 1_000;
 const MAX_HIDDEN_HEADERS: usize = 10;

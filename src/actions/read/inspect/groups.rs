@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use redrive_replay::message::Message;
+use redrive_dead_letter::message::Message;
+use redrive_resources::Bucket;
 
 use super::report::CountsBy;
-use crate::resources::Bucket;
 
 const MAX_COUNTED_GROUPS: usize = 10_000;
 const MAX_SHOWN_GROUPS: usize = 10;

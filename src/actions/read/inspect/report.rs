@@ -3,21 +3,21 @@
 use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
-use redrive_replay::cause::message_statistics::MessageStatistics;
-use redrive_replay::cause::sketch::TopValues;
-use redrive_replay::dead_letter::broker_rules::MissingTarget;
-use redrive_replay::framework::CustomFrameworkRow;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::broker_rules::MissingTarget;
+use redrive_dead_letter::cause::message_statistics::MessageStatistics;
+use redrive_dead_letter::cause::sketch::TopValues;
+use redrive_dead_letter::framework::CustomFrameworkRow;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::inspection::story::StoryEvidence;
+use redrive_resources::Bucket;
 use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Serialize, Serializer};
 
 use super::causes::CauseReport;
 use super::sample::MessageSample;
-use crate::actions::collection::CollectionReport;
-use crate::actions::expiry::NextExpiry;
-use crate::brokers::interface::Capabilities;
-use crate::resources::Bucket;
+use crate::actions::read::collection::CollectionReport;
+use crate::actions::read::expiry::NextExpiry;
 
 const MAX_ROWS: usize = 20;
 
@@ -236,7 +236,7 @@ fn values(top: &TopValues, all: u64) -> Vec<Bucket> {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::cause::sketch::ValueCount;
+    use redrive_dead_letter::cause::sketch::ValueCount;
 
     use super::*;
 

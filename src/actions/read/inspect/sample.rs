@@ -1,17 +1,16 @@
 //! One message, limited to the parts that the pipeline permits. Pure.
 
 use k8s_openapi::jiff::Timestamp;
-use redrive_replay::dead_letter::broker_rules::record_key;
-use redrive_replay::dead_letter::failure::{Failure, FailureContext};
-use redrive_replay::dead_letter::origin;
-use redrive_replay::dead_letter::secrets::mask_secrets;
-use redrive_replay::framework::FrameworkTable;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::{HeaderValue, Message};
-use redrive_replay::payload::Payload;
+use redrive_dead_letter::broker_rules::record_key;
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::origin;
+use redrive_dead_letter::payload::Payload;
+use redrive_dead_letter::secrets::mask_secrets;
+use redrive_resources::timestamp;
 use serde::Serialize;
-
-use crate::resources::timestamp;
 
 /// The longest body that is shown whole, in bytes.
 const MAX_BODY: usize = 1_024;
@@ -204,7 +203,7 @@ fn decoded_body(message: &Message, frameworks: &FrameworkTable) -> String {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::message::HeaderTable;
+    use redrive_dead_letter::message::HeaderTable;
     use serde_json::json;
 
     use super::*;

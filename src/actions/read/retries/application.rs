@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use redrive_replay::message::broker::BrokerKind;
+use redrive_brokers::interface::{Broker, DiscoveredQueue};
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_resources::RetryPipeline;
 use redrive_topology::routes::roles::RouteRole;
 use tokio::time::Instant;
 
 use super::{RetryCount, RetryCountError, needs_routes, retries_of_consumer, sum_depths};
-use crate::brokers::interface::{Broker, DiscoveredQueue};
-use crate::resources::RetryPipeline;
 
 const MAX_ROUTES_AGE: Duration = Duration::from_mins(1);
 

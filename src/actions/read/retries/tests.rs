@@ -1,12 +1,12 @@
 //! The retry counts of pipelines whose retry queues Redrive does not declare.
 
+use redrive_brokers::interface::DiscoveredQueue;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::RetryCountError::{InWorkQueue, NoKnownQueue, NotCounted, SharedQueue};
 use super::*;
-use crate::brokers::interface::DiscoveredQueue;
 
 fn pipeline(mode: &str, mut spec: Value) -> RetryPipeline {
     spec["broker"] = json!({"secretRef": {"name": "rabbit"}});

@@ -3,15 +3,15 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use redrive_replay::kafka::record::Record;
-use redrive_replay::message::Message;
+use redrive_brokers::interface::{Broker, LockPolicy, MAX_PEEK_BYTES, MAX_PEEK_MESSAGES, ScanError};
+use redrive_dead_letter::kafka::record::Record;
+use redrive_dead_letter::message::Message;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::application::ApplicationRetries;
 use super::{needs_routes, retry_queues, sum_depths};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{Broker, LockPolicy, MAX_PEEK_BYTES, MAX_PEEK_MESSAGES, ScanError};
+use crate::actions::access::readable_queue::ReadableQueue;
 
 const CONNECTION_NAME: &str = "redrive retries";
 /// No further queue is read after this time.

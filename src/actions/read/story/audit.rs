@@ -3,19 +3,19 @@
 use std::time::Instant;
 
 use kube::ResourceExt;
+use redrive_brokers::interface::{ALL_KEYS, RecordStream};
 use redrive_replay::inspection::story::{StoryActor, StoryEventKind};
+use redrive_resources::replay_history::{FinishedReplay, ReplayHistory, ReplayHistorySpec};
+use redrive_resources::{DlqReplay, ReplayOperation, ReplayRecord, RetryPipeline};
 use redrive_topology::formatting::counted;
+use redrive_worker::audit::{AuditRecord, stored_records};
 use tokio::task::{JoinError, spawn_blocking};
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
+use crate::actions::access::list;
+use crate::actions::access::readable_queue::ReadableQueue;
 use crate::actions::error::ActionError;
-use crate::actions::list;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{ALL_KEYS, RecordStream};
-use crate::replay_worker::audit::{AuditRecord, stored_records};
-use crate::resources::replay_history::{FinishedReplay, ReplayHistory, ReplayHistorySpec};
-use crate::resources::{DlqReplay, ReplayOperation, ReplayRecord, RetryPipeline};
 
 /// Why a search does not read the audit stream.
 #[derive(Debug, thiserror::Error)]
@@ -70,7 +70,7 @@ impl StorySearch<'_> {
     }
 
     pub(super) async fn search_audit_records(&self, replays: Vec<DlqReplay>, collector: &SharedCollector) {
-        let needs_stream = replays.iter().any(crate::actions::audit::needs_stream);
+        let needs_stream = replays.iter().any(crate::actions::replay::audit::needs_stream);
         let has_stream = match &self.audit_stream {
             Ok(stream) => self.search_stream(&**stream, collector).await,
             Err(why) => {

@@ -5,25 +5,25 @@
 use std::collections::HashMap;
 
 use jiff::Timestamp;
-use redrive_replay::cause::{Cause, CauseVariant};
-use redrive_replay::dead_letter::kept::{KeptFor, KeptOperation};
-use redrive_replay::dead_letter::rewrite::replays;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::rewrite::replays;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::export::ExportedMessage;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::{SearchGaps, SearchableText, TextSearch};
 use redrive_replay::inspection::story::{
-    CopyHistory, CopyPlace, MAX_MATCHES, MessageCopy, RecordedMove, StoryActor, StoryEventKind, StoryEvidence,
+    CopyPlace, CopyTrail, MAX_MATCHES, MessageCopy, RecordedMove, StoryActor, StoryEventKind, StoryEvidence,
 };
-use redrive_replay::message::Message;
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::words::BrokerWords;
+use redrive_worker::audit::{AuditRecord, AuditedResult};
 use serde_json::Value;
 
 use super::{StoryQuery, StoryReport, UndoExport};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::Capabilities;
-use crate::replay_worker::audit::{AuditRecord, AuditedResult};
+use crate::actions::access::readable_queue::ReadableQueue;
 
 /// The size of all exports that one search keeps for an undo.
 const MAX_EXPORT_BYTES: usize = 2 << 20;
@@ -56,7 +56,7 @@ pub(crate) fn add_copy(
     place: &CopyPlace,
     is_match: bool,
 ) {
-    let has_history = CopyHistory::exists(message);
+    let has_history = CopyTrail::exists(message);
     if (is_match || has_history) && is_own(queue, message) {
         evidence.add_copy(is_match, has_history, || {
             let mut copy = MessageCopy::read(message, fingerprint, place.clone(), queue.failure_context());

@@ -5,17 +5,17 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::export::ExportReader;
 use redrive_replay::inspection::story::CopyPlace;
-use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_topology::formatting::counted;
+use redrive_worker::audit::AuditRecord;
 use tokio::task::spawn_blocking;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
-use crate::actions::direct_replay::files::state_directory;
-use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::replay::direct_replay::files::state_directory;
 use crate::actions::restore::ExportFile;
-use crate::replay_worker::audit::AuditRecord;
 
 const AUDIT_SUFFIX: &str = ".audit.jsonl";
 const ARCHIVE_SUFFIX: &str = ".archive.jsonl";

@@ -1,14 +1,14 @@
 //! The fuzz target for the files from which a story is told.
 
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::export::ExportReader;
 use redrive_replay::inspection::story::{CopyPlace, StoryEvidence, StoryState};
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::words::BrokerWords;
 
 use super::StoryQuery;
 use super::collector::StoryCollector;
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::Capabilities;
+use crate::actions::access::readable_queue::ReadableQueue;
 
 /// Each line is an exported message or an audit record. Wherever the messages are found, a story has events, and
 /// offers no undo for a message that waits or was replayed.

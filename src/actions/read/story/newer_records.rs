@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::kafka::record::RecordPosition;
-use redrive_replay::keys::{KeyState, LetterRole, SharedHistory, UnknownReason};
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::ScanError;
+use redrive_dead_letter::kafka::record::RecordPosition;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_replay::keys::{KeyState, LetterRole, SharedKeyRecords, UnknownReason};
+use redrive_worker::keys::KeyRecordRead;
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
-use crate::brokers::interface::ScanError;
-use crate::replay_worker::keys::HistoryRead;
 
 impl StorySearch<'_> {
     pub(super) async fn search_newer_records(&self, collector: &SharedCollector) {
@@ -47,14 +47,14 @@ impl StorySearch<'_> {
             .extend(gaps.iter().map(|why| format!("newer records with the same key ({why})")));
     }
 
-    async fn read_history(&self, ids: &[String]) -> Result<Option<SharedHistory>, ScanError> {
+    async fn read_history(&self, ids: &[String]) -> Result<Option<SharedKeyRecords>, ScanError> {
         let wanted = BTreeSet::from_iter(ids.iter().cloned());
         let find_role = move |message: &mut Message| match &message.properties.message_id {
             Some(id) if wanted.contains(id) => LetterRole::Selected(Fingerprint::of(message)),
             _ => LetterRole::Other,
         };
         let queue = self.queue;
-        let read = HistoryRead::new(
+        let read = KeyRecordRead::new(
             queue.frameworks.clone(),
             queue.queues.work_queue.as_ref(),
             self.scan_limit,
@@ -62,7 +62,7 @@ impl StorySearch<'_> {
         );
         let open = queue.open(self.broker, "redrive search", self.stop).await?;
         let with_settled = open.with_settled(ids);
-        let read = HistoryRead { ids: ids.to_vec(), ..read };
+        let read = KeyRecordRead { ids: ids.to_vec(), ..read };
         let history = read.run(with_settled.as_deref().unwrap_or(&*open), self.stop).await;
         open.close().await;
         history

@@ -4,19 +4,19 @@ use std::pin::pin;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use redrive_replay::dead_letter::rewrite::header::SUPERSEDED;
-use redrive_replay::inspection::story::{CopyHistory, CopyPlace};
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::{BrokerError, DeadLetterQueue, LockPolicy, MessageVisitor, ScanError};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::rewrite::header::SUPERSEDED;
+use redrive_replay::inspection::story::{CopyPlace, CopyTrail};
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_resources::DlqReplay;
 use redrive_topology::names::is_originals_queue;
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::actions::retries::{WaitingRead, read_waiting};
-use crate::brokers::interface::{BrokerError, DeadLetterQueue, LockPolicy, MessageVisitor, ScanError};
-use crate::resources::DlqReplay;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::read::retries::{WaitingRead, read_waiting};
 
 const CONNECTION_NAME: &str = "redrive search";
 /// A search does not wait for a replay of another queue.
@@ -53,7 +53,7 @@ impl MessageVisitor for CopyVisitor {
             }
             QueueContent::DeadLetters => CopyPlace::Queue(name),
             QueueContent::Originals { namespace } => {
-                let history = CopyHistory::read(&message);
+                let history = CopyTrail::read(&message);
                 let is_own = |replay: &&str| {
                     replay.split_once('/').is_some_and(|(of_writer, _)| of_writer == namespace)
                 };

@@ -8,9 +8,11 @@ use std::io;
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::export::UnfinishedDiscard;
-use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::ReplayOperation;
+use redrive_worker::audit::{AuditFile, GrowingArchive};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -18,8 +20,6 @@ use super::draft::FinishedDraft;
 use super::files::{create_new, link_unnamed, open_durable, sync_directory_entry};
 use super::saved_messages::SavedMessages;
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
-use crate::replay_worker::audit::{AuditFile, GrowingArchive};
-use crate::resources::ReplayOperation;
 
 #[derive(Clone)]
 pub(super) enum PartArchive {
@@ -195,7 +195,7 @@ mod tests {
     use std::io::Seek as _;
     use std::os::unix::fs::MetadataExt;
 
-    use redrive_replay::message::{Message, Properties};
+    use redrive_dead_letter::message::{Message, Properties};
     use serde_json::{Value, json};
 
     use super::super::draft::ArchiveDraft;

@@ -4,9 +4,9 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::export::MessageLine;
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
 
 use super::files::create_unnamed;
 use super::saved_messages::{SavedMessageWriter, SavedMessages};

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use rustix::fs::{AtFlags, CWD, linkat};
 
 use super::DirectReplay;
-use crate::actions::create::generated_name;
+use crate::actions::replay::create::generated_name;
 
 /// The name identifies a replay's files and the messages that fail again. No cluster refuses a duplicate, so the time
 /// includes its microseconds.

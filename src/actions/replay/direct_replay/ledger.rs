@@ -1,10 +1,10 @@
 //! What a user must know before a replay or a discard on a broker with a ledger.
 
+use redrive_brokers::interface::{Broker, BrokerError};
 use redrive_replay::plan::preflight::UNKNOWN_FINDINGS;
+use redrive_resources::{DlqReplaySpec, ReplayOperation};
 
 use super::DirectReplay;
-use crate::brokers::interface::{Broker, BrokerError};
-use crate::resources::{DlqReplaySpec, ReplayOperation};
 
 pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The ledger hides the records from Redrive, \
     and other clients can read them until they expire.";

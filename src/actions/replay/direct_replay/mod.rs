@@ -22,13 +22,16 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use redrive_replay::cause::row::CauseRow;
+use redrive_brokers::interface::{Broker, BrokerError, Capabilities, ScanError};
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{DlqReplay, InvalidRun};
 use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
+use redrive_worker::plan::NewPlan;
 
 use self::archive::PartArchive;
 use self::draft::FinishedDraft;
@@ -36,9 +39,6 @@ pub(crate) use self::run::PartObserver;
 pub(crate) use self::unplanned::UnplannedMessages;
 use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
-use crate::brokers::interface::{Broker, BrokerError, Capabilities, ScanError};
-use crate::replay_worker::plan::NewPlan;
-use crate::resources::{DlqReplay, InvalidRun};
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";

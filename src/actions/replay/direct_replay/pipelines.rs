@@ -1,14 +1,14 @@
 //! Refuses the dead letters of a pipeline, whose policy and approvals must apply.
 
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::words::BrokerWords;
+use redrive_brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::{DlqReplaySpec, ReplayOperation, ReplayTo};
 use redrive_topology::formatting::shell_word;
 
 use super::DirectReplayError;
 use super::assignment::TargetAssignment;
-use crate::actions::explanation::RefusalExplanation;
-use crate::brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
-use crate::resources::{DlqReplaySpec, ReplayOperation, ReplayTo};
+use crate::actions::replay::explanation::RefusalExplanation;
 
 /// Only the cluster knows whether a pipeline exists, so the remedy must need rights in the cluster.
 const IF_DELETED: &str = "If the pipeline was deleted, create it again. It keeps all messages.";

@@ -4,42 +4,42 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::rewrite::header;
+use redrive_brokers::interface::{
+    Broker, Capabilities, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
+};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::header;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::ReadCoverage;
-use redrive_replay::keys::SharedHistory;
+use redrive_replay::keys::SharedKeyRecords;
 use redrive_replay::plan::messages::MAX_LOCAL_PLAN;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::{CompiledSelection, Criteria};
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::settings::{ReplayTarget, RunFence};
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{
+    DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayTo, RunName,
+};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
+use redrive_worker::clock;
+use redrive_worker::keys::{KeyRecordRead, scan_in_key_order};
+use redrive_worker::plan::{
+    CountedSelection, NewPlan, build_counter, complete_plan, make_plan, needs_key_records, plan_time,
+    seek_selection,
+};
 use tokio_util::sync::CancellationToken;
 
 use super::assignment::{AssignedMessages, TargetAssignment};
 use super::draft::ArchiveDraft;
 use super::files::replay_name;
 use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipelines, target};
-use crate::actions::edit_examples::EditExampleCollector;
-use crate::actions::missing::suggest_nearest;
-use crate::actions::plan_listing::{ListedMessage, PlanListing};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{
-    Broker, Capabilities, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
-};
-use crate::replay_worker::clock;
-use crate::replay_worker::keys::{HistoryRead, scan_in_key_order};
-use crate::replay_worker::plan::{
-    CountedSelection, NewPlan, build_counter, complete_plan, make_plan, needs_history, plan_time,
-    seek_selection,
-};
-use crate::resources::{
-    DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayTo, RunName,
-};
+use crate::actions::access::missing::suggest_nearest;
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::replay::edit_examples::EditExampleCollector;
+use crate::actions::replay::plan_listing::{ListedMessage, PlanListing};
 
 impl DirectReplay {
     /// Plans the replay. `spec.to` must be the work queue, the origin, a queue or a discard. Only a plan with an
@@ -80,9 +80,9 @@ impl DirectReplay {
                 surroundings: open.surroundings().await?,
                 made: plan_time(clock::now()),
                 selected_at: RunFence::at(0, clock::now()),
-                history: None,
+                key_records: None,
             };
-            planner.history = planner.read_history(&*open, &whole, stop).await?;
+            planner.key_records = planner.read_key_records(&*open, &whole, stop).await?;
             let draft = archive_directory.map(ArchiveDraft::create);
             Arc::new(planner)
                 .plan(named.as_deref().unwrap_or(&*open), broker.clone(), whole, draft, stop)
@@ -132,7 +132,7 @@ struct PartPlanner {
     made: Timestamp,
     /// Ages count from this time, in each read.
     selected_at: RunFence,
-    history: Option<SharedHistory>,
+    key_records: Option<SharedKeyRecords>,
 }
 
 impl PartPlanner {
@@ -141,18 +141,18 @@ impl PartPlanner {
         Ok(CompiledSelection::new(criteria, true)?.with_frameworks(whole.frameworks.clone()))
     }
 
-    async fn read_history(
+    async fn read_key_records(
         &self,
         open: &dyn DeadLetterQueue,
         whole: &RunSettings,
         stop: &CancellationToken,
-    ) -> Result<Option<SharedHistory>, ScanError> {
-        if !needs_history(whole) {
+    ) -> Result<Option<SharedKeyRecords>, ScanError> {
+        if !needs_key_records(whole) {
             return Ok(None);
         }
         let selection = self.compile_selection(whole)?.for_discard(whole.target == ReplayTarget::Discard);
         let fence = self.selected_at;
-        HistoryRead::of_run(whole, move |message| selection.role_of(message, fence)).run(open, stop).await
+        KeyRecordRead::of_run(whole, move |message| selection.role_of(message, fence)).run(open, stop).await
     }
 
     async fn plan(
@@ -172,7 +172,7 @@ impl PartPlanner {
             assignment.capacity = MAX_LOCAL_PLAN;
         }
         let CoveredScan { visitor: mut assignment, coverage, counts } =
-            scan_in_key_order(open, self.history.as_ref(), scan_limit, stop, assignment).await?;
+            scan_in_key_order(open, self.key_records.as_ref(), scan_limit, stop, assignment).await?;
         if let Some(error) = assignment.error.take() {
             return Err(error);
         }
@@ -226,8 +226,8 @@ impl PartPlanner {
     /// The parts of a replay move independently, and consumers read their topics in no common order.
     fn describe_split_key(&self, assignment: &TargetAssignment) -> Option<String> {
         assignment.targets.values().filter(|messages| messages.within_limit > 0).nth(1)?;
-        let history = self.history.as_ref()?.read();
-        let (work_topic, other) = history.find_split_key()?;
+        let key_records = self.key_records.as_ref()?.read();
+        let (work_topic, other) = key_records.find_split_key()?;
         let target = match self.names {
             SettingNames::Flags => format!("--to topic:{work_topic}"),
             SettingNames::Fields | SettingNames::Form(_) => format!("the target {work_topic:?}"),
@@ -256,7 +256,7 @@ impl PartPlanner {
         whole: RunSettings,
         max_header_size: u32,
     ) -> Result<TargetAssignment, DirectReplayError> {
-        let selection = self.compile_selection(&whole)?.with_history(self.history.clone());
+        let selection = self.compile_selection(&whole)?.with_key_records(self.key_records.clone());
         // No list has the functions, and a user may lack the right to list the queues.
         let existing = (!self.broker.kind.has_functions()).then(|| self.surroundings.other_queues.clone());
         let to = self.spec.to();
@@ -268,7 +268,7 @@ impl PartPlanner {
         let new_counter = move |target: &str| {
             let mut settings = self.part_settings(&self.spec, &self.name, "", target)?;
             settings.criteria.queues.routes.clone_from(&self.surroundings.attribution.routes);
-            Ok(build_counter(&settings, max_header_size, fence, self.history.clone())
+            Ok(build_counter(&settings, max_header_size, fence, self.key_records.clone())
                 .map_err(ScanError::from)?)
         };
         let mut assignment = TargetAssignment::new(

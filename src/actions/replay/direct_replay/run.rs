@@ -8,16 +8,16 @@ use std::sync::Arc;
 use futures::stream::{Stream, StreamExt, select_all};
 use jiff::Timestamp;
 use kube::ResourceExt;
+use redrive_brokers::interface::Broker;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplayOperation, ReplaySummary};
+use redrive_worker::audit::{AuditFile, AuditSubject, AuditTrail, AuditedResource};
+use redrive_worker::store::ReplayStore;
+use redrive_worker::{JointPlan, JointRun, MAX_JOINT_PARTS, WorkerPlan, clock, work};
 use tokio_util::sync::CancellationToken;
 
 use super::store::MemoryStore;
 use super::{DirectReplay, DirectReplayPart, NAMESPACE};
-use crate::brokers::interface::Broker;
-use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail, AuditedResource};
-use crate::replay_worker::store::ReplayStore;
-use crate::replay_worker::{JointPlan, JointRun, MAX_JOINT_PARTS, WorkerPlan, clock, work};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
 /// Shows the parts of a running replay. `index` is that of [`DirectReplay::parts`].
 pub(crate) trait PartObserver {

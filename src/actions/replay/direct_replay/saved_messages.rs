@@ -5,8 +5,8 @@ use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
 use std::os::unix::fs::FileExt;
 
 use memchr::memmem;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::export::UnfinishedDiscard;
-use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 

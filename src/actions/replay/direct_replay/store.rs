@@ -5,13 +5,13 @@ use std::future::ready;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
 use redrive_replay::settings::ReplayControls;
+use redrive_resources::conditions::{ReplayCondition, ReplayReason, put};
+use redrive_resources::{DlqReplay, ReplayProgress};
+use redrive_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::DirectReplayPart;
-use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
-use crate::resources::conditions::{ReplayCondition, ReplayReason, put};
-use crate::resources::{DlqReplay, ReplayProgress};
 
 pub(super) struct MemoryStore {
     state: watch::Sender<DlqReplay>,

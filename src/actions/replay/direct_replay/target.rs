@@ -1,12 +1,12 @@
 //! Checks a replay against the capabilities of its broker, and resolves the URL or ARN of its target.
 
-use redrive_replay::dead_letter::broker_rules::{NamedTarget, TargetNameError};
+use redrive_brokers::interface::Broker;
+use redrive_dead_letter::broker_rules::{NamedTarget, TargetNameError};
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_resources::{DlqReplaySpec, EditedTarget, InvalidRun, ReplayEdit, ReplayTo};
 use redrive_topology::validate::Problem;
 
 use super::DirectReplayError;
-use crate::brokers::interface::Broker;
-use crate::resources::{DlqReplaySpec, EditedTarget, InvalidRun, ReplayEdit, ReplayTo};
 
 pub(super) async fn resolve(
     mut spec: DlqReplaySpec,

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::dead_letter::broker_rules::MissingTarget;
-use redrive_replay::edit::EditFailure;
+use redrive_dead_letter::broker_rules::MissingTarget;
+use redrive_dead_letter::edit::EditFailure;
+use redrive_dead_letter::message::body::schema::SchemaFailure;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::CoverageGap;
-use redrive_replay::message::body::schema::SchemaFailure;
 use redrive_replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
 use redrive_replay::plan::preflight::describe_superseded;
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_replay::words::BrokerWords;
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Debug, Default)]

@@ -6,9 +6,9 @@ use kube::{Api, ResourceExt as _};
 use serde_json::Value;
 
 use super::part::{CheckedPart, PartState, ready_pods};
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
 use crate::cli::cluster::answered;
-use crate::cli::version::labelled_deployments;
+use crate::cli::commands::version::labelled_deployments;
 
 const PART: &str = "team console";
 const SELECTOR: &str = "app.kubernetes.io/name=redrive-console";

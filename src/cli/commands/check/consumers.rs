@@ -2,6 +2,9 @@
 
 use std::fmt::Write as _;
 
+use redrive_brokers::interface::BrokerError;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason};
+use redrive_resources::{Condition, Ownership, RetryPipeline};
 use redrive_topology::consumers::{BlindSpot, Consumer, ConsumerMistake, QueueCounts};
 use redrive_topology::diff::default_type_advice;
 use redrive_topology::model::QueueType;
@@ -10,13 +13,10 @@ use serde_json::json;
 
 use super::on_call::OnCallReport;
 use super::write_finding;
-use crate::actions::port_forward::ReachedBroker;
-use crate::brokers::interface::BrokerError;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
-use crate::cli::replay::text::clean;
-use crate::resources::conditions::{PipelineCondition, PipelineReason};
-use crate::resources::{Condition, Ownership, RetryPipeline};
+use crate::cli::commands::replay::text::clean;
 
 /// The failure mode that broker statistics can't reveal.
 const ACKNOWLEDGED_FAILURES: &str = "Redrive can't see what a consumer does when its handler fails. One that \

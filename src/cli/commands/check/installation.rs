@@ -9,24 +9,24 @@ use k8s_openapi::api::authorization::v1::{
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{ListParams, PostParams};
 use kube::{Api, ResourceExt as _};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::audit_address::AuditAddress;
+use redrive_brokers::interface::{BrokerError, RecordStreamError};
+use redrive_brokers::rabbitmq::{Management, amqp};
+use redrive_resources::{GROUP, RetryPipeline};
 use redrive_topology::finding::Severity;
 
 use super::consumers::not_ready;
 use super::part::{CheckedPart, PartState, ready_pods};
-use crate::actions::cluster::Connected;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::error::{ActionError, chain, explain};
-use crate::actions::port_forward::ReachedBroker;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::audit_address::AuditAddress;
-use crate::brokers::interface::{BrokerError, RecordStreamError};
-use crate::brokers::rabbitmq::{Management, amqp};
-use crate::cli::broker_access::{BrokerAccess, BrokerAccessError};
 use crate::cli::cluster::{ClusterError, answered};
-use crate::cli::version;
+use crate::cli::commands::version;
+use crate::cli::flags::broker_access::{BrokerAccess, BrokerAccessError};
 use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
 use crate::kubernetes::connection_secret::{ConnectionSecretError, InvalidConnection, read_any_endpoint};
-use crate::resources::{GROUP, RetryPipeline};
 
 /// The maximum number of broker connections that are checked.
 const MAX_BROKERS: usize = 20;

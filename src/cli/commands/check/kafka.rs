@@ -1,14 +1,14 @@
 //! Checks dead-letter topics, their ledgers, and the consumers of replayed records.
 
+use redrive_brokers::interface::{BrokerError, BrokerStorage, DeadLetterTopics, LedgerState};
+use redrive_resources::{OutdatedRecords, RetryPipeline, RetryPipelineSpec};
 use redrive_topology::finding::Severity;
 
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
-use crate::brokers::interface::{BrokerError, BrokerStorage, DeadLetterTopics, LedgerState};
 use crate::cli::CommandError;
-use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
-use crate::resources::{OutdatedRecords, RetryPipeline, RetryPipelineSpec};
+use crate::cli::flags::broker_access::BrokerAccess;
 
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
 

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::nats::format::ConsumerName;
+use redrive_brokers::interface::Broker;
+use redrive_dead_letter::nats::format::ConsumerName;
 
 use super::part::{self, CheckedPart, PartState};
-use crate::actions::collection::CollectionReport;
-use crate::actions::missing_dlq::ConsumerWithoutDlq;
-use crate::brokers::interface::Broker;
+use crate::actions::read::collection::CollectionReport;
+use crate::actions::read::missing_dlq::ConsumerWithoutDlq;
 use crate::cli::CommandError;
-use crate::cli::broker_access::BrokerAccess;
+use crate::cli::flags::broker_access::BrokerAccess;
 
 /// Checks one consumer, or all, without a cluster. Also returns the text, with the next step.
 pub(super) async fn check_broker(

@@ -1,15 +1,15 @@
 //! The everyday jobs that pipelines forbid. A strict policy can be deliberate, so they count as no problem.
 
 use kube::ResourceExt;
+use redrive_brokers::interface::Broker;
+use redrive_resources::RetryPipeline;
 use serde::Serialize;
 
 use super::part::{CheckedPart, PartState};
 use super::write_finding;
-use crate::brokers::interface::Broker;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
-use crate::cli::escape::clean;
-use crate::resources::RetryPipeline;
+use crate::cli::render::escape::clean;
 
 const MAX_LISTED_PIPELINES: usize = 10;
 
@@ -150,7 +150,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::brokers::memory::MemoryBroker;
+    use crate::internal_tests::memory_broker::MemoryBroker;
 
     #[tokio::test]
     async fn edit_is_not_listed_if_the_originals_queue_is_missing_or_unknown() {

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::write_finding;
 use crate::cli::CommandOutcome;
-use crate::cli::replay::text::clean;
+use crate::cli::commands::replay::text::clean;
 
 /// One part of the installation.
 #[derive(Serialize)]

@@ -1,6 +1,8 @@
 //! The result of checking a pipeline whose queues Redrive does not declare.
 
 use kube::ResourceExt as _;
+use redrive_resources::RetryPipeline;
+use redrive_resources::conditions::PipelineCondition;
 use serde::Serialize;
 
 use super::consumers::{condition, not_ready};
@@ -8,8 +10,6 @@ use super::on_call::OnCallReport;
 use super::part::{self, CheckedPart, PartState};
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
-use crate::resources::RetryPipeline;
-use crate::resources::conditions::PipelineCondition;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -1,16 +1,16 @@
 //! Checks the dead-letter settings of queues that another tool declares. It reads no message.
 
+use redrive_brokers::interface::{Broker, BrokerError, LeasedQueues};
+use redrive_dead_letter::sqs::format::function_name;
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
 use redrive_replay::sqs::checks::check_source;
-use redrive_replay::sqs::format::function_name;
-use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_resources::RetryPipeline;
 
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
-use crate::brokers::interface::{Broker, BrokerError, LeasedQueues};
 use crate::cli::CommandError;
-use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
-use crate::resources::RetryPipeline;
+use crate::cli::flags::broker_access::BrokerAccess;
 
 /// Checks one queue, or all, without a cluster.
 pub(super) async fn check_broker(
@@ -81,7 +81,7 @@ async fn check(broker: &dyn Broker, names: &[String]) -> Result<Vec<CheckedPart>
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::sqs::format::queue_settings::RedrivePolicy;
+    use redrive_dead_letter::sqs::format::queue_settings::RedrivePolicy;
 
     use super::*;
 

@@ -4,9 +4,9 @@ use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;
 
 use super::part::{CheckedPart, PartState};
-use crate::actions::cluster::Connected;
-use crate::cli::units::worker_memory;
-use crate::cli::version::variable;
+use crate::actions::access::cluster::Connected;
+use crate::cli::commands::version::variable;
+use crate::cli::render::units::worker_memory;
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::MEMORY;
 use crate::kubernetes::replay::job::{JobError, Jobs};

@@ -14,12 +14,11 @@
 
 use std::fmt::Write as _;
 
+use redrive_resources::{Ownership, RetryPipelineSpec};
 use redrive_topology::model::PRIORITIES;
 use redrive_topology::names::recent_errors_queue;
 use redrive_topology::pipeline::PipelineNames;
 use serde_json::Value;
-
-use crate::resources::{Ownership, RetryPipelineSpec};
 
 const QUEUE_TYPE: &str = "x-queue-type";
 

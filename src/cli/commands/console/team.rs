@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::{env, io};
 
 use clap::ValueEnum as _;
+use redrive_brokers::text_file;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
 
-use crate::brokers::text_file;
 use crate::cli::cluster::{Cluster, ClusterError};
 use crate::cli::log::{LOG, LOG_FORMAT, LogFormat, start_logging};
 use crate::cli::signals::{SignalError, stop_on_signals};

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use clap::builder::FalseyValueParser;
 use kube::Client;
+use redrive_brokers::term::Term;
 use tokio_util::sync::CancellationToken;
 
 use crate::actions::error::{chain, explain};
@@ -15,7 +16,6 @@ use crate::ops::admin::{self, Health, ProcessStage};
 use crate::ops::kubernetes;
 use crate::ops::lease::Candidate;
 use crate::ops::metrics::Metrics;
-use crate::ops::term::Term;
 use crate::ops::traces::TracesError;
 
 /// Why the operator does not start, or has ended without a signal.

@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::Endpoint;
 use redrive_topology::model::Binding;
 use redrive_topology::observed::Observed;
 
-use super::compare::{self, DeclaredNames, PlanBroker, UnreadVhostError};
+use super::compare::{self, ComparedBroker, DeclaredNames, UnreadVhostError};
 use super::local::LocalPipelines;
-use super::report::PlannedPipeline;
+use super::report::PipelineDiff;
 use super::{broker, local, local_nats};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandError, CommandOutcome, fail, print};
-use crate::controller::vhost::{VhostError, write_plan};
+use crate::controller::vhost::{VhostError, write_changes};
 
 const AFTER_HELP: &str = "\
 The command declares the same topology as the operator, with the same
@@ -55,7 +55,7 @@ pub(in crate::cli) enum ApplyError {
     #[error(transparent)]
     CountMessages(#[from] local::QueueCountError),
     #[error("{pipeline}: {}", .problems.join("; "))]
-    Plan { pipeline: String, problems: Vec<String> },
+    ChangeList { pipeline: String, problems: Vec<String> },
     #[error(
         "{pipeline}: this edit recreates queues, which only the operator can do without losing messages: run \
          `redrive delete` with the former manifest, and apply this one"
@@ -89,7 +89,7 @@ async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOut
     // Plans all manifests first, so that nothing is written if one of them has a problem.
     let mut claims = DeclaredNames::default();
     for manifest in manifests {
-        plan(manifest, &broker_state, &mut claims)?;
+        change_list(manifest, &broker_state, &mut claims)?;
     }
     let mut outcome = CommandOutcome::Success;
     for manifest in manifests {
@@ -108,26 +108,26 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, A
     for _ in 0..ROUNDS {
         let broker_state = broker::read(endpoint, std::slice::from_ref(manifest)).await;
         let mut broker_state = broker_state.map_err(ApplyError::ReadBroker)?;
-        let mut planned = plan(manifest, &broker_state, &mut DeclaredNames::default())?;
-        if planned.plan.steps.is_empty() || limit.is_some() {
+        let mut planned = change_list(manifest, &broker_state, &mut DeclaredNames::default())?;
+        if planned.change_list.steps.is_empty() || limit.is_some() {
             let draining: BTreeSet<local::QueueAt> =
-                planned.plan.draining.iter().map(|queue| (vhost.to_owned(), queue.clone())).collect();
+                planned.change_list.draining.iter().map(|queue| (vhost.to_owned(), queue.clone())).collect();
             let still_empty = local::empty_queues(endpoint, &broker_state, &draining).await?;
             broker_state.proven_empty = empty.intersection(&still_empty).cloned().collect();
-            planned = plan(manifest, &broker_state, &mut DeclaredNames::default())?;
-            if planned.plan.steps.is_empty() || (limit.is_some() && !planned.plan.deletes()) {
+            planned = change_list(manifest, &broker_state, &mut DeclaredNames::default())?;
+            if planned.change_list.steps.is_empty() || (limit.is_some() && !planned.change_list.deletes()) {
                 if still_empty.is_subset(&empty) {
                     let report = report(manifest, written, &planned, broker_state.vhost(vhost)?);
-                    return limit.filter(|_| !planned.plan.steps.is_empty()).map_or(Ok(report), Err);
+                    return limit.filter(|_| !planned.change_list.steps.is_empty()).map_or(Ok(report), Err);
                 }
                 empty = still_empty;
                 local::wait_for_second_count().await;
                 continue;
             }
         }
-        written += planned.plan.steps.len();
-        let makes_room = planned.plan.deletes();
-        limit = match write_plan(endpoint, vhost, planned.plan, broker_state.vhost(vhost)?).await {
+        written += planned.change_list.steps.len();
+        let makes_room = planned.change_list.deletes();
+        limit = match write_changes(endpoint, vhost, planned.change_list, broker_state.vhost(vhost)?).await {
             Ok(()) => None,
             Err(VhostError::Broker(error @ BrokerError::QuotaExceeded { .. })) => {
                 (!makes_room).then_some(ApplyError::QueueLimit(error))
@@ -139,22 +139,23 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, A
 }
 
 /// Plans a pipeline, or reports what blocks it.
-fn plan(
+fn change_list(
     manifest: &Manifest,
-    broker_state: &PlanBroker,
+    broker_state: &ComparedBroker,
     claims: &mut DeclaredNames,
-) -> Result<PlannedPipeline, ApplyError> {
+) -> Result<PipelineDiff, ApplyError> {
     let pipeline = format!("{}/{}", manifest.namespace, manifest.name);
     let planned = compare::pipeline(manifest, broker_state, Some(local::CLUSTER), claims);
-    let planned = planned.map_err(|problems| ApplyError::Plan { pipeline: pipeline.clone(), problems })?;
-    if planned.recreates || planned.plan.pending.is_some() {
+    let planned =
+        planned.map_err(|problems| ApplyError::ChangeList { pipeline: pipeline.clone(), problems })?;
+    if planned.recreates || planned.change_list.pending.is_some() {
         return Err(ApplyError::NeedsRecreation { pipeline });
     }
-    let obstacles: Vec<String> = planned.plan.blocked.iter().map(ToString::to_string).collect();
+    let obstacles: Vec<String> = planned.change_list.blocked.iter().map(ToString::to_string).collect();
     if obstacles.is_empty() { Ok(planned) } else { Err(ApplyError::Blocked { pipeline, obstacles }) }
 }
 
-fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observed: &Observed) -> String {
+fn report(manifest: &Manifest, written: usize, planned: &PipelineDiff, observed: &Observed) -> String {
     let who = format!("{}/{}", manifest.namespace, manifest.name);
     let mut out = match written {
         0 => format!("{who} unchanged\n"),
@@ -173,7 +174,7 @@ fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observ
     for (_, field, effect) in needs_operator.into_iter().filter(|(is_set, ..)| *is_set) {
         let _ = writeln!(out, "  spec.{field} needs the operator: without it {effect}");
     }
-    for queue in &planned.plan.draining {
+    for queue in &planned.change_list.draining {
         let _ = writeln!(
             out,
             "  queue {queue} is kept, since it may contain messages: apply again once it is empty"

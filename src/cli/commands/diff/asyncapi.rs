@@ -1,13 +1,13 @@
 //! The pipelines as an AsyncAPI 3 document, from the view of their consumers.
 
-use redrive_replay::dead_letter::rewrite::header;
+use redrive_dead_letter::rewrite::header;
 use redrive_topology::desired::{DesiredQueue, QueuePurpose};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::BindingSpec;
 use redrive_topology::spec::Mode;
 use serde_json::{Map, Value, json};
 
-use super::report::{PlanReport, PlannedPipeline};
+use super::report::{DiffReport, PipelineDiff};
 
 const BINDING_VERSION: &str = "0.3.0";
 
@@ -44,7 +44,7 @@ struct AsyncApiDocument {
 }
 
 /// One document for all pipelines.
-pub(super) fn document(report: &PlanReport) -> Value {
+pub(super) fn document(report: &DiffReport) -> Value {
     let mut document = AsyncApiDocument::default();
     report.pipelines.iter().for_each(|planned| document.add(planned));
     let names: Vec<&str> = report.pipelines.iter().map(|planned| planned.name.as_str()).collect();
@@ -64,7 +64,7 @@ pub(super) fn document(report: &PlanReport) -> Value {
 }
 
 impl AsyncApiDocument {
-    fn add(&mut self, planned: &PlannedPipeline) {
+    fn add(&mut self, planned: &PipelineDiff) {
         // Kubernetes names have no underscore, so the ids are unique.
         let id = |part: &str| format!("{}_{}_{part}", planned.namespace, planned.name);
         let source = &planned.pipeline.spec.source;
@@ -91,7 +91,7 @@ impl AsyncApiDocument {
 }
 
 /// The last part of a queue's id, and its description.
-fn role(planned: &PlannedPipeline, wanted: &DesiredQueue) -> (String, String) {
+fn role(planned: &PipelineDiff, wanted: &DesiredQueue) -> (String, String) {
     let (part, description) = match &wanted.role {
         QueuePurpose::Source => ("work", "The work queue."),
         QueuePurpose::DeadLetter => ("dlq", "The dead-letter queue."),
@@ -113,7 +113,7 @@ fn role(planned: &PlannedPipeline, wanted: &DesiredQueue) -> (String, String) {
     (part.to_owned(), description.to_owned())
 }
 
-fn binding_channel(planned: &PlannedPipeline, binding: &BindingSpec) -> Value {
+fn binding_channel(planned: &PipelineDiff, binding: &BindingSpec) -> Value {
     let source = &planned.pipeline.spec.source;
     let mut exchange = json!({"name": binding.exchange, "vhost": planned.vhost});
     let declared = source.exchange.as_ref().filter(|exchange| exchange.name == binding.exchange);
@@ -142,7 +142,7 @@ fn channel(address: &str, description: &str, amqp: &Value) -> Value {
     })
 }
 
-fn consume(planned: &PlannedPipeline, channel: &Value) -> Value {
+fn consume(planned: &PipelineDiff, channel: &Value) -> Value {
     let pipeline = &planned.pipeline;
     let notes = planned.notes.iter().filter(|note| CONSUMER_NOTES.contains(&note.code));
     let paragraphs: Vec<String> = notes.map(|note| markdown(&note.message)).collect();

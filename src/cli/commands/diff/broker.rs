@@ -2,27 +2,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::{Endpoint, Management};
 use redrive_topology::model::QueueType;
 use redrive_topology::observed::Observed;
 use redrive_topology::ownership::is_marked;
 use redrive_topology::spec::Identity;
 
-use super::compare::PlanBroker;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::{Endpoint, Management};
+use super::compare::ComparedBroker;
 use crate::cli::CommandError;
 use crate::cli::manifest::Manifest;
 
 /// Reads every vhost that has a pipeline, once.
-pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<PlanBroker, CommandError> {
+pub(super) fn read_broker(
+    endpoint: &Endpoint,
+    pipelines: &[Manifest],
+) -> Result<ComparedBroker, CommandError> {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(CommandError::Runtime)?;
     Ok(runtime.block_on(read(endpoint, pipelines))?)
 }
 
 /// As [`read_broker`], in a runtime.
-pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<PlanBroker, BrokerError> {
+pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<ComparedBroker, BrokerError> {
     let vhosts: BTreeSet<&str> = pipelines.iter().map(|manifest| manifest.spec.vhost()).collect();
     // Loopback is allowed: the caller typed the address. The address check is for Secrets of other users.
     let management = Management::new(endpoint, AddressGuard::new(true, []))?;
@@ -43,7 +46,7 @@ pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<
         found.insert(vhost.to_owned(), observed);
     }
     let why_unmanageable = management.why_unmanageable(&overview).await?;
-    Ok(PlanBroker::observed(endpoint.base_url(), overview, why_unmanageable, found))
+    Ok(ComparedBroker::observed(endpoint.base_url(), overview, why_unmanageable, found))
 }
 
 /// The existing quorum queues that these pipelines would adopt, which have no ownership marker yet.

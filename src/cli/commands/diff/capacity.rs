@@ -9,7 +9,7 @@ use redrive_topology::spec::Mode;
 use redrive_topology::validate::Pipeline;
 use serde::Serialize;
 
-use super::units::{Days, MessageRate, Percent, Size};
+use crate::cli::render::units::{Days, MessageRate, Percent, Size};
 
 /// Bytes of memory per message in a quorum queue, as documented.
 const MEMORY: f64 = 32.0;
@@ -25,22 +25,22 @@ const DAY: f64 = 86_400.0;
 
 /// The message rate, size and failures to plan for.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Load {
-    pub(super) rate: MessageRate,
-    pub(super) size: Size,
-    pub(super) failures: Percent,
-    pub(super) repeated_failures: Percent,
-    pub(super) dlq_days: Option<Days>,
+pub(in crate::cli) struct Load {
+    pub(in crate::cli) rate: MessageRate,
+    pub(in crate::cli) size: Size,
+    pub(in crate::cli) failures: Percent,
+    pub(in crate::cli) repeated_failures: Percent,
+    pub(in crate::cli) dlq_days: Option<Days>,
 }
 
 /// An estimate for one pipeline.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Capacity {
+pub(in crate::cli) struct Capacity {
     load: ShownLoad,
-    pub(super) rows: Vec<CapacityRow>,
-    pub(super) total: Total,
-    pub(super) assumptions: Vec<String>,
+    pub(in crate::cli) rows: Vec<CapacityRow>,
+    pub(in crate::cli) total: Total,
+    pub(in crate::cli) assumptions: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -55,31 +55,31 @@ struct ShownLoad {
 /// One tier, or the DLQ.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct CapacityRow {
+pub(in crate::cli) struct CapacityRow {
     /// The queue, or the tier's shards together.
-    pub(super) queue: String,
-    pub(super) arrivals_per_second: f64,
-    pub(super) held_seconds: f64,
-    pub(super) messages: f64,
+    pub(in crate::cli) queue: String,
+    pub(in crate::cli) arrivals_per_second: f64,
+    pub(in crate::cli) held_seconds: f64,
+    pub(in crate::cli) messages: f64,
     /// The memory of one member of the queue.
-    pub(super) memory_bytes: f64,
+    pub(in crate::cli) memory_bytes: f64,
     /// The disk space of one member of the queue.
-    pub(super) disk_bytes: f64,
-    pub(super) replicas: i64,
+    pub(in crate::cli) disk_bytes: f64,
+    pub(in crate::cli) replicas: i64,
 }
 
 /// The sum over all queues and all their members.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Total {
-    pub(super) messages: f64,
-    pub(super) memory_bytes: f64,
-    pub(super) disk_bytes: f64,
+pub(in crate::cli) struct Total {
+    pub(in crate::cli) messages: f64,
+    pub(in crate::cli) memory_bytes: f64,
+    pub(in crate::cli) disk_bytes: f64,
 }
 
 impl Capacity {
     /// Estimates what a pipeline needs under a load.
-    pub(super) fn new(load: &Load, pipeline: &Pipeline) -> Self {
+    pub(in crate::cli) fn new(load: &Load, pipeline: &Pipeline) -> Self {
         let sizing = Sizing { load, pipeline };
         let mut rows = sizing.retries();
         rows.push(sizing.dlq());

@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::Overview;
+use redrive_topology::change_list::{Blocked, BlockedBy};
 use redrive_topology::diff::{ComparisonInput, Diff};
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::{Args, ObjectKey, PRIORITIES};
 use redrive_topology::observed::{BrokerFacts, Observed, ObservedExchange, ObservedQueue, Totals};
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::{Blocked, BlockedBy};
 use redrive_topology::spec::SourceOwnership;
 use redrive_topology::validate::{Pipeline, Unsupported};
 use redrive_topology::warnings::warnings;
@@ -16,11 +18,9 @@ use redrive_topology::{diff, validate};
 use super::cost::Cost;
 use super::notes::{self, NoteContext};
 use super::ownership;
-use super::report::{BrokerReport, PlannedPipeline};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Overview;
+use super::report::{BrokerReport, PipelineDiff};
 use crate::cli::manifest::Manifest;
-use crate::cli::units::Version;
+use crate::cli::render::units::Version;
 
 /// Why the objects of a vhost are unknown.
 #[derive(Debug, thiserror::Error)]
@@ -32,7 +32,7 @@ pub(in crate::cli) enum UnreadVhostError {
 }
 
 /// A broker and the objects in its vhosts: read with `--broker`, or else assumed to be empty.
-pub(super) struct PlanBroker {
+pub(super) struct ComparedBroker {
     facts: BrokerFacts,
     why_unmanageable: Option<String>,
     version: String,
@@ -43,7 +43,7 @@ pub(super) struct PlanBroker {
     pub(super) proven_empty: BTreeSet<(String, String)>,
 }
 
-impl PlanBroker {
+impl ComparedBroker {
     /// An empty broker with every plugin that a pipeline can need.
     pub(super) fn empty(version: &Version) -> Self {
         let types = ["direct", "fanout", "headers", "topic", "x-random"];
@@ -126,10 +126,10 @@ impl DeclaredNames {
 /// Plans one pipeline, or returns why its broker does not support it.
 pub(super) fn pipeline(
     manifest: &Manifest,
-    broker_state: &PlanBroker,
+    broker_state: &ComparedBroker,
     cluster_id: Option<&str>,
     claims: &mut DeclaredNames,
-) -> Result<PlannedPipeline, Vec<String>> {
+) -> Result<PipelineDiff, Vec<String>> {
     let nothing = Observed::default();
     let observed = match broker_state.vhosts.get(manifest.spec.vhost()) {
         Some(Err(error)) => return Err(vec![error.to_string()]),
@@ -154,26 +154,26 @@ pub(super) fn pipeline(
         &diff,
     );
     if !taken.is_empty() {
-        diff.plan.steps.clear();
-        diff.plan.blocked.extend(taken);
+        diff.change_list.steps.clear();
+        diff.change_list.blocked.extend(taken);
     }
     let circumstances = NoteContext {
         pipeline: &pipeline,
         spec: &manifest.spec,
         facts: &broker_state.facts,
         desired: &diff.desired,
-        plan: &diff.plan,
+        change_list: &diff.change_list,
         warnings: &warnings(&pipeline, &diff.desired, &broker_state.facts, known, &policies),
         observed: broker_state.address.is_some().then_some(observed),
     };
     let notes = notes::notes(&circumstances);
-    let cost = Cost::new(&diff.plan, broker_state.address.is_some().then_some(observed));
+    let cost = Cost::new(&diff.change_list, broker_state.address.is_some().then_some(observed));
     let mut client_contract = diff::client_contract(&pipeline, &diff.desired, observed);
     // The arguments of an External source are its application's own choice.
     let declared =
         |name: &str| diff.desired.queues.iter().any(|wanted| wanted.declared && wanted.queue.name == name);
     client_contract.retain(|queue| declared(&queue.name));
-    Ok(PlannedPipeline {
+    Ok(PipelineDiff {
         file: manifest.file.clone(),
         document: manifest.document,
         namespace: manifest.namespace.clone(),
@@ -182,7 +182,7 @@ pub(super) fn pipeline(
         broker: BrokerReport { version: broker_state.version.clone(), address: broker_state.address.clone() },
         pipeline,
         desired: diff.desired,
-        plan: diff.plan,
+        change_list: diff.change_list,
         recreates: diff.recreates,
         client_contract,
         notes,
@@ -191,7 +191,7 @@ pub(super) fn pipeline(
     })
 }
 
-fn check_broker(pipeline: &Pipeline, broker: &PlanBroker) -> Result<(), Vec<String>> {
+fn check_broker(pipeline: &Pipeline, broker: &ComparedBroker) -> Result<(), Vec<String>> {
     let unmanageable = validate::check_manageable(pipeline, broker.why_unmanageable.as_deref());
     let unsupported = validate::check_broker(pipeline, &broker.facts).into_iter().chain(unmanageable);
     let texts: Vec<String> =
@@ -202,7 +202,7 @@ fn check_broker(pipeline: &Pipeline, broker: &PlanBroker) -> Result<(), Vec<Stri
 fn difference(
     manifest: &Manifest,
     pipeline: &Pipeline,
-    broker_state: &PlanBroker,
+    broker_state: &ComparedBroker,
     observed: &Observed,
     policies: &PolicyIndex,
     inventory: &Inventory,

@@ -4,8 +4,8 @@
 //! 0.01 s with 10 queues and 10 policies, 0.08 s with 200 and 200, 1.14 s with 1,000 and 1,000. A linear fit gives 0.01
 //! s plus 1.13 µs for each pair of a queue and a policy.
 
+use redrive_topology::change_list::{ChangeList, Step};
 use redrive_topology::observed::Observed;
-use redrive_topology::plan::{Plan, Step};
 use serde::Serialize;
 
 const SECONDS_A_WRITE: f64 = 0.01;
@@ -35,11 +35,11 @@ pub(super) struct VhostCost {
 }
 
 impl Cost {
-    pub(super) fn new(plan: &Plan, observed: Option<&Observed>) -> Self {
+    pub(super) fn new(change_list: &ChangeList, observed: Option<&Observed>) -> Self {
         let is_policy = |step: &Step| matches!(step, Step::SetPolicy(_) | Step::ClearPolicy(_));
-        let writes = plan.steps.iter().filter(|planned| is_policy(&planned.step)).count();
+        let writes = change_list.steps.iter().filter(|planned| is_policy(&planned.step)).count();
         // A policy of an existing queue is written twice.
-        let requests = |observed| 2 * writes - plan.find_unused_policies(observed).len();
+        let requests = |observed| 2 * writes - change_list.find_unused_policies(observed).len();
         let vhost = observed.map(|observed| VhostCost {
             queues: observed.queues.len(),
             policies: observed.policies.len(),

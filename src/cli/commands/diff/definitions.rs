@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrive_topology::model::{Binding, Destination, Exchange, Policy, Queue};
 use serde_json::{Value, json};
 
-use super::report::{PlanReport, PlannedPipeline, ShownObjects};
+use super::report::{DiffReport, PipelineDiff, ShownObjects};
 
 /// Objects by vhost and name, so that an exchange that pipelines share is listed once.
 #[derive(Default)]
@@ -18,7 +18,7 @@ struct Definitions<'a> {
 }
 
 /// All objects of the pipelines, without ownership markers: no operator manages them.
-pub(super) fn definitions(report: &PlanReport) -> Value {
+pub(super) fn definitions(report: &DiffReport) -> Value {
     let mut definitions = Definitions::default();
     for planned in &report.pipelines {
         definitions.add(planned);
@@ -34,7 +34,7 @@ pub(super) fn definitions(report: &PlanReport) -> Value {
 }
 
 impl<'a> Definitions<'a> {
-    fn add(&mut self, planned: &'a PlannedPipeline) {
+    fn add(&mut self, planned: &'a PipelineDiff) {
         let vhost = planned.vhost.as_str();
         self.vhosts.insert(vhost);
         let ShownObjects { exchanges, bindings, policies, .. } = ShownObjects::new(&planned.desired);

@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::Endpoint;
+use redrive_topology::change_list::ChangeList;
 use redrive_topology::model::ObjectKey;
 use redrive_topology::observed::Observed;
 use redrive_topology::ownership::{Inventory, RecordState};
-use redrive_topology::plan::Plan;
 use redrive_topology::removal::Removal;
 use redrive_topology::spec::Identity;
 
-use super::compare::{PlanBroker, UnreadVhostError};
+use super::compare::{ComparedBroker, UnreadVhostError};
 use super::local::LocalPipelines;
 use super::{broker, local, local_nats, ownership};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandError, CommandOutcome, fail, print};
-use crate::controller::vhost::{VhostError, write_plan};
+use crate::controller::vhost::{VhostError, write_changes};
 
 const AFTER_HELP: &str = "\
 The command deletes only what `redrive apply` has declared. Without
@@ -133,7 +133,7 @@ async fn cut_off(
     refuse_messages(endpoint, &read(endpoint, manifests).await?, declared).await.map(drop)
 }
 
-async fn read(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<PlanBroker, DeleteError> {
+async fn read(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<ComparedBroker, DeleteError> {
     broker::read(endpoint, manifests).await.map_err(DeleteError::ReadBroker)
 }
 
@@ -141,10 +141,10 @@ async fn read(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<PlanBroker,
 async fn write(
     endpoint: &Endpoint,
     declared: &[DeclaredPipeline<'_>],
-    plan: impl Fn(&Removal<'_>) -> Plan,
+    change_list: impl Fn(&Removal<'_>) -> ChangeList,
 ) -> Result<(), DeleteError> {
     for one in declared {
-        one.write(endpoint, &plan).await?;
+        one.write(endpoint, &change_list).await?;
     }
     Ok(())
 }
@@ -152,7 +152,7 @@ async fn write(
 /// Fails if a queue to delete may contain messages. Returns whether there is any queue to delete.
 async fn refuse_messages(
     endpoint: &Endpoint,
-    broker_state: &PlanBroker,
+    broker_state: &ComparedBroker,
     declared: &[DeclaredPipeline<'_>],
 ) -> Result<bool, DeleteError> {
     let mut queues = BTreeSet::new();
@@ -171,7 +171,7 @@ async fn refuse_messages(
 }
 
 impl<'a> DeclaredPipeline<'a> {
-    fn new(manifest: &'a Manifest, broker_state: &PlanBroker) -> Result<Self, DeleteError> {
+    fn new(manifest: &'a Manifest, broker_state: &ComparedBroker) -> Result<Self, DeleteError> {
         let observed = broker_state.vhost(manifest.spec.vhost())?;
         let (identity, mut inventory) = ownership::read(manifest, Some(local::CLUSTER), observed)?;
         let queue = &manifest.spec.source.queue.name;
@@ -201,16 +201,16 @@ impl<'a> DeclaredPipeline<'a> {
     async fn write(
         &self,
         endpoint: &Endpoint,
-        plan: impl Fn(&Removal<'_>) -> Plan,
+        change_list: impl Fn(&Removal<'_>) -> ChangeList,
     ) -> Result<(usize, Vec<String>), DeleteError> {
         let vhost = self.manifest.spec.vhost();
         let broker_state = read(endpoint, std::slice::from_ref(self.manifest)).await?;
         let observed = broker_state.vhost(vhost)?;
         let removal = self.removal(observed);
-        let plan = plan(&removal);
+        let change_list = change_list(&removal);
         let left = removal.left_over();
-        let steps = plan.steps.len();
-        write_plan(endpoint, vhost, plan, observed).await.map_err(DeleteError::Write)?;
+        let steps = change_list.steps.len();
+        write_changes(endpoint, vhost, change_list, observed).await.map_err(DeleteError::Write)?;
         Ok((steps, left))
     }
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use redrive_brokers::kafka_options::LEDGER_CONFIGS;
 use redrive_replay::kafka::topic::FAILURE_HEADERS_ROOM;
 use serde::Serialize;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::brokers::kafka_options::LEDGER_CONFIGS;
 use crate::cli::manifest::Manifest;
 
 /// Kafka's default of `max.message.bytes`.
@@ -24,7 +24,7 @@ const NOTES: [&str; 6] = [
 ];
 
 #[derive(Debug, Serialize)]
-pub(super) struct PlannedTopics {
+pub(super) struct TopicsDiff {
     file: String,
     document: usize,
     namespace: String,
@@ -33,7 +33,7 @@ pub(super) struct PlannedTopics {
     notes: &'static [&'static str],
 }
 
-impl PlannedTopics {
+impl TopicsDiff {
     pub(super) fn new(manifest: Manifest) -> Self {
         let Manifest { file, document, namespace, name, spec, .. } = manifest;
         let retained = |max_bytes: u64| {

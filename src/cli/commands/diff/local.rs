@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
 
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::{Endpoint, amqp};
 use redrive_topology::model::{Binding, Destination};
 use redrive_topology::names::OWNER_EXCHANGE;
 use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::PipelineNames;
 
-use super::compare::PlanBroker;
+use super::compare::ComparedBroker;
 use super::local_nats::LocalStreamError;
 use super::nats::StreamPipeline;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::{Endpoint, amqp};
 use crate::cli::CommandError;
-use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
-use crate::cli::input_files::InputFiles;
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::manifest::input_files::InputFiles;
 use crate::cli::manifest::{Manifest, Manifests};
 use crate::controller::PROOF_INTERVAL;
 
@@ -129,7 +129,7 @@ pub(super) async fn wait_for_second_count() {
 /// is no proof.
 pub(super) async fn empty_queues(
     endpoint: &Endpoint,
-    broker_state: &PlanBroker,
+    broker_state: &ComparedBroker,
     queues: &BTreeSet<QueueAt>,
 ) -> Result<BTreeSet<QueueAt>, QueueCountError> {
     let mut found = BTreeSet::new();

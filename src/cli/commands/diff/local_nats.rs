@@ -1,13 +1,14 @@
 //! `redrive apply` and `redrive delete` for pipelines whose dead letters Redrive collects.
 
+use redrive_brokers::interface::{DeadLetterCollector, StreamComparison, StreamDeletion, StreamDeletionMode};
+use redrive_brokers::term::Term;
+
 use super::nats::{StreamPipeline, describe_changes};
 use super::text::paragraph;
-use crate::actions::collection::note_label;
-use crate::brokers::interface::{DeadLetterCollector, StreamComparison, StreamDeletion, StreamDeletionMode};
-use crate::cli::broker_access::BrokerAccess;
-use crate::cli::escape::clean;
+use crate::actions::read::collection::note_label;
+use crate::cli::flags::broker_access::BrokerAccess;
+use crate::cli::render::escape::clean;
 use crate::cli::{CommandError, CommandOutcome, print};
-use crate::ops::term::Term;
 
 #[derive(Debug, thiserror::Error)]
 pub(in crate::cli) enum LocalStreamError {

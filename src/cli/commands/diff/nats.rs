@@ -3,22 +3,23 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use redrive_replay::nats::format::ConsumerName;
-use redrive_replay::nats::format::desired::stream_names;
+use redrive_brokers::interface::{
+    BrokerError, CollectorSpec, DeadLetterCollector, StreamChange, StreamDeletion, StreamDeletionMode,
+};
+use redrive_brokers::term::Term;
+use redrive_dead_letter::nats::format::ConsumerName;
+use redrive_dead_letter::nats::format::desired::stream_names;
 use redrive_topology::finding::Finding;
 use serde::Serialize;
 
-use crate::actions::collection::{note_label, serialize_notes};
-use crate::brokers::interface::{
-    BrokerError, CollectorSpec, DeadLetterCollector, StreamChange, StreamDeletion, StreamDeletionMode,
-};
-use crate::cli::broker_access::BrokerAccess;
-use crate::cli::escape::clean;
+use crate::actions::read::collection::{note_label, serialize_notes};
+use crate::cli::commands::replay::text::paragraph;
+use crate::cli::flags::broker_access::BrokerAccess;
 use crate::cli::manifest::{Manifest, ManifestProblem};
-use crate::cli::replay::text::paragraph;
-use crate::cli::{CommandError, CommandOutcome, units};
+use crate::cli::render::escape::clean;
+use crate::cli::render::units;
+use crate::cli::{CommandError, CommandOutcome};
 use crate::kubernetes::collector_spec::to_collector_spec;
-use crate::ops::term::Term;
 
 /// A manifest, with the ownership marker of its streams.
 pub(super) struct StreamPipeline {
@@ -69,7 +70,7 @@ impl StreamPipeline {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct PlannedStreams {
+pub(super) struct StreamsDiff {
     file: String,
     document: usize,
     namespace: String,
@@ -90,19 +91,19 @@ pub(super) struct PlannedStreams {
 }
 
 /// With `access`, the pipelines are compared with that broker.
-pub(super) async fn plan(
+pub(super) async fn change_list(
     manifests: Vec<Manifest>,
     access: Option<&BrokerAccess>,
     cluster_id: Option<&str>,
     problems: &mut Vec<ManifestProblem>,
-) -> Result<Vec<PlannedStreams>, CommandError> {
+) -> Result<Vec<StreamsDiff>, CommandError> {
     let broker = match access {
         Some(access) => Some(access.connect().await?.client()),
         None => None,
     };
-    let mut plans = Vec::new();
+    let mut change_lists = Vec::new();
     for mut pipeline in StreamPipeline::from_manifests(manifests, cluster_id.unwrap_or("plan"), problems) {
-        let mut planned = PlannedStreams::new(&pipeline);
+        let mut planned = StreamsDiff::new(&pipeline);
         if let Some(collector) = broker.as_deref().and_then(|broker| broker.storage().collector()) {
             if cluster_id.is_none() {
                 pipeline.adopt_cluster_id(collector).await?;
@@ -115,9 +116,9 @@ pub(super) async fn plan(
             planned.blocked = comparison.blockers.into_iter().map(|blocker| blocker.message).collect();
             planned.notes = comparison.findings;
         }
-        plans.push(planned);
+        change_lists.push(planned);
     }
-    Ok(plans)
+    Ok(change_lists)
 }
 
 fn count_reserved_bytes(changes: &[StreamChange]) -> u64 {
@@ -146,7 +147,7 @@ pub(super) fn describe_changes(changes: &[StreamChange], verb: &str) -> String {
     out
 }
 
-impl PlannedStreams {
+impl StreamsDiff {
     fn new(StreamPipeline { manifest, spec }: &StreamPipeline) -> Self {
         let consumer = ConsumerName::from_queue(&spec.queue);
         Self {

@@ -3,17 +3,16 @@
 mod recovery;
 mod risks;
 
+use redrive_resources::RetryPipelineSpec;
+use redrive_topology::change_list::ChangeList;
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, Desired, delivery_limit};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::span;
 use redrive_topology::model::QueueType;
 use redrive_topology::observed::{BrokerFacts, Observed};
-use redrive_topology::plan::Plan;
 use redrive_topology::spec::Mode;
 use redrive_topology::validate::Pipeline;
-
-use crate::resources::RetryPipelineSpec;
 
 /// The input of the notes.
 pub(super) struct NoteContext<'a> {
@@ -21,7 +20,7 @@ pub(super) struct NoteContext<'a> {
     pub(super) spec: &'a RetryPipelineSpec,
     pub(super) facts: &'a BrokerFacts,
     pub(super) desired: &'a Desired,
-    pub(super) plan: &'a Plan,
+    pub(super) change_list: &'a ChangeList,
     pub(super) warnings: &'a [Finding],
     /// `None` without `--broker`.
     pub(super) observed: Option<&'a Observed>,

@@ -24,42 +24,42 @@
 //! errors[]    file?, document?, line?, field?, message
 //! ```
 
+use redrive_topology::change_list::{ChangeList, Stage, StagedStep, Step};
 use redrive_topology::desired::{Desired, Slots};
 use redrive_topology::finding::Finding;
 use redrive_topology::model::{Binding, Exchange, Policy, Queue};
-use redrive_topology::plan::{Plan, PlannedStep, Stage, Step};
 use redrive_topology::validate::Pipeline;
 use serde::Serialize;
 use serde::ser::{SerializeStruct, Serializer};
 
 use super::cost::Cost;
-use super::kafka::PlannedTopics;
-use super::nats::PlannedStreams;
-use super::sqs::PlannedAccess;
+use super::kafka::TopicsDiff;
+use super::nats::StreamsDiff;
+use super::sqs::AccessDiff;
 use crate::cli::CommandOutcome;
-use crate::cli::capacity::Capacity;
+use crate::cli::commands::diff::capacity::Capacity;
 use crate::cli::manifest::{ManifestProblem, Skipped};
 
 const API_VERSION: &str = "plan.redrive.dev/v1";
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct PlanReport {
+pub(super) struct DiffReport {
     api_version: &'static str,
     #[serde(serialize_with = "outcome")]
     pub(super) outcome: CommandOutcome,
-    pub(super) pipelines: Vec<PlannedPipeline>,
+    pub(super) pipelines: Vec<PipelineDiff>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) kafka_pipelines: Vec<PlannedTopics>,
+    pub(super) kafka_pipelines: Vec<TopicsDiff>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) sqs_pipelines: Vec<PlannedAccess>,
+    pub(super) sqs_pipelines: Vec<AccessDiff>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) nats_pipelines: Vec<PlannedStreams>,
+    pub(super) nats_pipelines: Vec<StreamsDiff>,
     pub(super) skipped: Vec<Skipped>,
     pub(super) errors: Vec<ManifestProblem>,
 }
 
-impl PlanReport {
+impl DiffReport {
     pub(super) fn new(skipped: Vec<Skipped>, errors: Vec<ManifestProblem>) -> Self {
         Self {
             api_version: API_VERSION,
@@ -76,11 +76,11 @@ impl PlanReport {
     /// Sets the outcome: the worst of all pipelines and errors.
     pub(super) fn finish(mut self) -> Self {
         let errors = if self.errors.is_empty() { CommandOutcome::Success } else { CommandOutcome::Failed };
-        let of_streams = self.nats_pipelines.iter().map(PlannedStreams::outcome);
+        let of_streams = self.nats_pipelines.iter().map(StreamsDiff::outcome);
         self.outcome = self
             .pipelines
             .iter()
-            .map(PlannedPipeline::outcome)
+            .map(PipelineDiff::outcome)
             .chain(of_streams)
             .fold(errors, CommandOutcome::max);
         self
@@ -98,7 +98,7 @@ fn outcome<S: Serializer>(outcome: &CommandOutcome, serializer: S) -> Result<S::
 
 /// One pipeline's change list, with its notes, cost and capacity estimate.
 #[derive(Debug)]
-pub(super) struct PlannedPipeline {
+pub(super) struct PipelineDiff {
     pub(super) file: String,
     pub(super) document: usize,
     pub(super) namespace: String,
@@ -107,7 +107,7 @@ pub(super) struct PlannedPipeline {
     pub(super) broker: BrokerReport,
     pub(super) pipeline: Pipeline,
     pub(super) desired: Desired,
-    pub(super) plan: Plan,
+    pub(super) change_list: ChangeList,
     /// Whether queues are recreated, with their messages moved to temporary queues and back.
     pub(super) recreates: bool,
     pub(super) client_contract: Vec<Queue>,
@@ -124,12 +124,12 @@ pub(super) struct BrokerReport {
     pub(super) address: Option<String>,
 }
 
-impl PlannedPipeline {
+impl PipelineDiff {
     /// Without `--broker` no changes are known: the outcome only reports whether the file is valid.
     pub(super) fn outcome(&self) -> CommandOutcome {
-        if !self.plan.blocked.is_empty() {
+        if !self.change_list.blocked.is_empty() {
             CommandOutcome::Failed
-        } else if self.broker.address.is_some() && !self.plan.is_empty() {
+        } else if self.broker.address.is_some() && !self.change_list.is_empty() {
             CommandOutcome::Changes
         } else {
             CommandOutcome::Success
@@ -168,12 +168,12 @@ struct ShownStep<'a> {
 }
 
 impl<'a> ShownStep<'a> {
-    fn new(planned: &'a PlannedStep) -> Self {
+    fn new(planned: &'a StagedStep) -> Self {
         Self { stage: planned.stage, text: planned.step.to_string(), step: &planned.step }
     }
 }
 
-impl Serialize for PlannedPipeline {
+impl Serialize for PipelineDiff {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut out = serializer.serialize_struct("Planned", 16)?;
         out.serialize_field("file", &self.file)?;
@@ -183,12 +183,12 @@ impl Serialize for PlannedPipeline {
         out.serialize_field("vhost", &self.vhost)?;
         out.serialize_field("broker", &self.broker)?;
         out.serialize_field("objects", &ShownObjects::new(&self.desired))?;
-        let steps: Vec<ShownStep<'_>> = self.plan.steps.iter().map(ShownStep::new).collect();
+        let steps: Vec<ShownStep<'_>> = self.change_list.steps.iter().map(ShownStep::new).collect();
         out.serialize_field("steps", &steps)?;
-        out.serialize_field("blocked", &self.plan.blocked)?;
-        out.serialize_field("draining", &self.plan.draining)?;
-        out.serialize_field("moves", &self.plan.moves)?;
-        match &self.plan.pending {
+        out.serialize_field("blocked", &self.change_list.blocked)?;
+        out.serialize_field("draining", &self.change_list.draining)?;
+        out.serialize_field("moves", &self.change_list.moves)?;
+        match &self.change_list.pending {
             Some(pending) => out.serialize_field("pending", pending)?,
             None => out.skip_field("pending")?,
         }

@@ -1,12 +1,12 @@
 //! The queues and functions that a pipeline on SQS uses, as an IAM policy.
 
-use redrive_replay::sqs::format::{Arn, function_name};
+use redrive_dead_letter::sqs::format::{Arn, function_name};
+use redrive_resources::{RetryPipelineSpec, SqsBroker};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cli::manifest::Manifest;
 use crate::kubernetes::aws_role::external_id;
-use crate::resources::{RetryPipelineSpec, SqsBroker};
 
 const READ_ACTIONS: [&str; 6] = [
     "sqs:GetQueueUrl",
@@ -25,7 +25,7 @@ const NOTES: [&str; 3] = [
 ];
 
 #[derive(Debug, Serialize)]
-pub(super) struct PlannedAccess {
+pub(super) struct AccessDiff {
     file: String,
     document: usize,
     namespace: String,
@@ -34,7 +34,7 @@ pub(super) struct PlannedAccess {
     notes: Vec<String>,
 }
 
-impl PlannedAccess {
+impl AccessDiff {
     /// `None` for a pipeline on another broker.
     pub(super) fn new(manifest: &Manifest, cluster_id: Option<&str>) -> Option<Self> {
         let Manifest { file, document, namespace, name, spec, .. } = manifest;

@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use redrive_topology::change_list::Step;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Binding, Destination};
-use redrive_topology::plan::Step;
 use redrive_topology::validate::Pipeline;
 
-use super::report::{PlanReport, PlannedPipeline};
+use super::report::{DiffReport, PipelineDiff};
 use super::text::{capacity, paragraph};
 use crate::cli::CommandOutcome;
-use crate::cli::replay::text::clean;
+use crate::cli::commands::replay::text::clean;
 
 /// The maximum number of steps, or of names in one group of steps, that are listed.
 const MAX_LISTED: usize = 6;
@@ -25,14 +25,14 @@ const MAIN_NOTES: [FindingCode; 4] = [
 ];
 
 /// The report without its errors, which go to standard error.
-pub(super) fn render(report: &PlanReport) -> String {
+pub(super) fn render(report: &DiffReport) -> String {
     let mut out = String::new();
     let mut pipelines = Vec::from_iter(&report.pipelines);
     pipelines.sort_by_key(|planned| Reverse(planned.outcome()));
     for planned in &pipelines {
         write_pipeline(&mut out, planned, pipelines.len() == 1);
     }
-    let Some(PlannedPipeline { broker, .. }) = pipelines.first() else { return out };
+    let Some(PipelineDiff { broker, .. }) = pipelines.first() else { return out };
     let version = &broker.version;
     let basis = match &broker.address {
         Some(address) => format!("Compared with RabbitMQ {version} at {address}."),
@@ -52,32 +52,32 @@ pub(super) fn render(report: &PlanReport) -> String {
     out + "Nothing was written. --details lists all steps and notes.\n"
 }
 
-fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
-    let PlannedPipeline { namespace, name, vhost, plan, .. } = planned;
+fn write_pipeline(out: &mut String, planned: &PipelineDiff, is_only: bool) {
+    let PipelineDiff { namespace, name, vhost, change_list, .. } = planned;
     let mut write = |mark: &str, text: &str| paragraph(out, mark, &clean(text));
-    let changes = format_count(plan.steps.len() + plan.draining.len(), "change");
+    let changes = format_count(change_list.steps.len() + change_list.draining.len(), "change");
     let result = match planned.outcome() {
         CommandOutcome::Changes => changes,
-        CommandOutcome::Success if plan.is_empty() => "nothing to do".to_owned(),
+        CommandOutcome::Success if change_list.is_empty() => "nothing to do".to_owned(),
         CommandOutcome::Success => format!("valid, {changes}"),
         _ => "blocked".to_owned(),
     };
     write("", &format!("{namespace}/{name}: {result} in vhost {vhost:?}"));
-    plan.blocked.iter().for_each(|blocked| write("  ! ", &blocked.to_string()));
-    plan.pending.iter().for_each(|pending| write("  ? ", &pending.why));
+    change_list.blocked.iter().for_each(|blocked| write("  ! ", &blocked.to_string()));
+    change_list.pending.iter().for_each(|pending| write("  ? ", &pending.why));
     for (sign, text) in describe_steps(planned) {
         if is_only || sign == '-' {
             write(&format!("  {sign} "), &text);
         }
     }
-    if !plan.draining.is_empty() {
-        write("  … ", &format!("deleted once empty: {}", list_names(&plan.draining)));
+    if !change_list.draining.is_empty() {
+        write("  … ", &format!("deleted once empty: {}", list_names(&change_list.draining)));
     }
     // The notes of a blocked pipeline describe a spec that can't be applied.
-    for note in planned.notes.iter().filter(|_| plan.blocked.is_empty()) {
+    for note in planned.notes.iter().filter(|_| change_list.blocked.is_empty()) {
         if note.is_problem() {
             write("  warning: ", &note.message);
-        } else if is_only && !plan.is_empty() && MAIN_NOTES.contains(&note.code) {
+        } else if is_only && !change_list.is_empty() && MAIN_NOTES.contains(&note.code) {
             write("  note: ", &note.message);
         }
     }
@@ -85,8 +85,9 @@ fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
 }
 
 /// The sign and the text of each step of a short change list, or else of groups of steps.
-fn describe_steps(planned: &PlannedPipeline) -> Vec<(char, String)> {
-    let steps = planned.plan.steps.iter().map(|one| (&one.step, classify_step(&one.step, &planned.pipeline)));
+fn describe_steps(planned: &PipelineDiff) -> Vec<(char, String)> {
+    let steps =
+        planned.change_list.steps.iter().map(|one| (&one.step, classify_step(&one.step, &planned.pipeline)));
     if steps.len() <= MAX_LISTED {
         let without_sign = |step: &Step, sign| step.to_string().trim_start_matches([sign, ' ']).to_owned();
         return steps.map(|(step, (sign, ..))| (sign, without_sign(step, sign))).collect();

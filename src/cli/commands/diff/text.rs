@@ -7,14 +7,14 @@ use redrive_topology::formatting::span;
 use redrive_topology::model::Queue;
 
 use super::cost::Cost;
-use super::report::{PlanReport, PlannedPipeline};
-use crate::cli::capacity::Capacity;
-use crate::cli::table::table;
-use crate::cli::units::{bytes, count};
-use crate::cli::wrap::fill;
+use super::report::{DiffReport, PipelineDiff};
+use crate::cli::commands::diff::capacity::Capacity;
+use crate::cli::render::table::table;
+use crate::cli::render::units::{bytes, count};
+use crate::cli::render::wrap::fill;
 
 /// The report without its errors, which go to standard error.
-pub(super) fn render(report: &PlanReport) -> String {
+pub(super) fn render(report: &DiffReport) -> String {
     let mut out = String::new();
     for skipped in &report.skipped {
         let _ = writeln!(
@@ -32,8 +32,8 @@ pub(super) fn render(report: &PlanReport) -> String {
     out
 }
 
-fn pipeline(out: &mut String, planned: &PlannedPipeline) {
-    let PlannedPipeline { file, document, namespace, name, vhost, broker, plan, .. } = planned;
+fn pipeline(out: &mut String, planned: &PipelineDiff) {
+    let PipelineDiff { file, document, namespace, name, vhost, broker, change_list, .. } = planned;
     let _ = writeln!(out, "{namespace}/{name} ({file}, document {document})");
     let _ = match &broker.address {
         Some(address) => {
@@ -47,7 +47,7 @@ fn pipeline(out: &mut String, planned: &PlannedPipeline) {
             )
         }
     };
-    let _ = writeln!(out, "\nSteps\n{}", indented(&plan.to_string()));
+    let _ = writeln!(out, "\nSteps\n{}", indented(&change_list.to_string()));
     cost(out, &planned.cost);
     contract(out, &planned.client_contract);
     notes(out, &planned.notes);

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use redrive_brokers::rabbitmq::definitions::DefinitionsExport;
 use redrive_topology::model::Destination;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::versions::release_of_series;
 
 use super::file_numbers::convert_to_integers;
 use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
-use crate::brokers::rabbitmq::definitions::DefinitionsExport;
-use crate::cli::replay::text::clean;
+use crate::cli::commands::replay::text::clean;
 
 const LIMIT: SizeLimit = SizeLimit { mebibytes: 128, explanation: ": export only one vhost" };
 

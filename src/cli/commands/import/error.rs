@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
+use redrive_brokers::interface::BrokerError;
+
 use super::definitions::DefinitionsFileError;
-use crate::brokers::interface::BrokerError;
-use crate::cli::escape::clean;
+use crate::cli::render::escape::clean;
 
 /// A queue that fits no pipeline is not an error: the report lists it.
 #[derive(Debug, thiserror::Error)]

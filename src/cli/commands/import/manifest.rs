@@ -1,5 +1,10 @@
 //! Converts an imported pipeline to a manifest.
 
+use redrive_resources::{
+    Broker, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeathReason, Duration, ExchangeType, GROUP,
+    Jitter, Naming, NativeRetry, Ownership, PolicySettings, Quarantine, Retry, RetryMode, RetryPipelineSpec,
+    Settings, Source, SourceBinding, SourceExchange, SourceQueue, VERSION,
+};
 use redrive_topology::import::{AdoptionEffect, ImportedPipeline};
 use redrive_topology::model::{Arg, QueueType as TopologyQueueType};
 use redrive_topology::spec as topology;
@@ -7,11 +12,6 @@ use serde::Serialize;
 
 use super::ImportRequest;
 use crate::cli::manifest::Manifests;
-use crate::resources::{
-    Broker, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeathReason, Duration, ExchangeType, GROUP,
-    Jitter, Naming, NativeRetry, Ownership, PolicySettings, Quarantine, Retry, RetryMode, RetryPipelineSpec,
-    Settings, Source, SourceBinding, SourceExchange, SourceQueue, VERSION,
-};
 
 /// Why a recognised pipeline can't be written as a manifest.
 #[derive(Debug, thiserror::Error)]

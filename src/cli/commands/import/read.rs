@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::io::Write as _;
 
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::Management;
 use redrive_topology::import::{QueueClients, QueueTraffic, related_queues};
 use redrive_topology::observed::{BrokerFacts, Observed};
 
 use super::ImportRequest;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Management;
 
 /// The maximum number of queues that are read one by one. Above it, list requests are cheaper.
 const MAX_SINGLE_READS: usize = 200;

@@ -6,8 +6,8 @@ use redrive_topology::formatting::counted;
 use redrive_topology::import::{AdoptionEffect, ImportResult, ImportedPipeline, UnfitQueue};
 
 use super::manifest::ImportedManifest;
-use crate::cli::replay::text::{clean, number};
-use crate::cli::wrap::at_spaces;
+use crate::cli::commands::replay::text::{clean, number};
+use crate::cli::render::wrap::at_spaces;
 
 /// The maximum number of queues that the report lists individually.
 const LISTED: usize = 50;

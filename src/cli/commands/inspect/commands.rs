@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use redrive_replay::dead_letter::broker_rules::MissingTarget;
-use redrive_replay::dead_letter::rewrite::header::SUPERSEDED;
+use redrive_dead_letter::broker_rules::MissingTarget;
+use redrive_dead_letter::rewrite::header::SUPERSEDED;
 use redrive_topology::routes::roles::RouteRole;
 
-use crate::actions::inspect::{CauseReport, InspectReport};
-use crate::cli::suggested_command::SuggestedCommand;
+use crate::actions::read::inspect::{CauseReport, InspectReport};
+use crate::cli::render::suggested_command::SuggestedCommand;
 
 /// The numbers of cause ids and of fingerprints that fit on one terminal line.
 const CAUSES_PER_FLAG: usize = 7;

@@ -1,9 +1,9 @@
 //! What an inspection says about recovery, so that users don't replay what the operator would.
 
 use jiff::Timestamp;
+use redrive_resources::{RecoveryState, RetryPipeline};
 
-use crate::cli::escape::clean;
-use crate::resources::{RecoveryState, RetryPipeline};
+use crate::cli::render::escape::clean;
 
 /// `None` unless the pipeline's recovery reads `queue`.
 pub(super) fn recovery_note(pipeline: &RetryPipeline, queue: &str, now: Timestamp) -> Option<String> {

@@ -1,11 +1,11 @@
 //! The retrying messages of an inspection as text.
 
 use jiff::Timestamp;
-use redrive_replay::cause::activity::describe_age;
+use redrive_dead_letter::cause::activity::describe_age;
 
-use crate::actions::retry_report::RetryReport;
-use crate::cli::cause_cells::RETRYING;
-use crate::cli::replay::text::paragraph;
+use crate::actions::read::retry_report::RetryReport;
+use crate::cli::commands::replay::text::paragraph;
+use crate::cli::render::cause_cells::RETRYING;
 
 /// `count` is the formatted number of all retrying messages.
 pub(super) fn describe(count: &str, report: Option<&RetryReport>, now: Timestamp) -> String {

@@ -2,21 +2,21 @@
 
 use std::fmt::Write as _;
 
-use redrive_replay::dead_letter::rewrite::header::SUPERSEDED;
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_dead_letter::rewrite::header::SUPERSEDED;
 use redrive_replay::inspection::story::{CopyPlace, MessageStory, StoryEvent, StoryState, UndoSource};
 use serde::Serialize;
 
 use super::InspectArguments;
-use crate::actions::inspect::InspectReport;
-use crate::actions::story::{
+use crate::actions::read::inspect::InspectReport;
+use crate::actions::read::story::{
     AuditStreamGap, MAX_WAITING_MATCHES, StoryQuery, StoryReport, StorySearch, default_directories,
 };
-use crate::brokers::address_guard::AddressGuard;
-use crate::cli::audit::find_operators_stream;
-use crate::cli::escape::clean;
-use crate::cli::queue_access::ChosenQueue;
-use crate::cli::replay::text::paragraph;
-use crate::cli::suggested_command::SuggestedCommand;
+use crate::cli::commands::audit::find_operators_stream;
+use crate::cli::commands::replay::text::paragraph;
+use crate::cli::flags::queue_access::ChosenQueue;
+use crate::cli::render::escape::clean;
+use crate::cli::render::suggested_command::SuggestedCommand;
 
 /// The number of stories in the short output.
 const SHORT_STORIES: usize = 5;
@@ -26,7 +26,7 @@ const UNKNOWN_TIME: &str = "time unknown";
 /// The key `history` of the JSON output. Its strings are escaped.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ShownHistory {
+pub(super) struct ShownStories {
     stories: Vec<ShownStory>,
     searched: Vec<String>,
     not_searched: Vec<String>,
@@ -51,7 +51,7 @@ impl InspectArguments {
         chosen: &ChosenQueue,
         query: StoryQuery,
         report: &mut InspectReport,
-    ) -> Option<ShownHistory> {
+    ) -> Option<ShownStories> {
         let evidence = report.evidence.take().filter(|_| self.queue.is_dead_letter_queue())?;
         if report.shown() > MAX_WAITING_MATCHES {
             return Some(self.to_history(
@@ -80,7 +80,7 @@ impl InspectArguments {
         Some(self.to_history(chosen, Box::pin(search.run(evidence)).await))
     }
 
-    fn to_history(&self, chosen: &ChosenQueue, report: StoryReport) -> ShownHistory {
+    fn to_history(&self, chosen: &ChosenQueue, report: StoryReport) -> ShownStories {
         let to_shown = |mut story: MessageStory| {
             let command = story.undo.as_ref().and_then(|source| self.undo_command(chosen, source));
             story.strings_mut().for_each(|text| *text = clean(text));
@@ -88,7 +88,7 @@ impl InspectArguments {
             ShownStory { story, undo_command: command.map(|command| command.to_string()), undo_text }
         };
         let clean_all = |texts: Vec<String>| texts.iter().map(|text| clean(text)).collect();
-        ShownHistory {
+        ShownStories {
             stories: report.stories.into_iter().map(to_shown).collect(),
             searched: clean_all(report.searched),
             not_searched: clean_all(report.not_searched),
@@ -138,7 +138,7 @@ fn describe_undo(story: &MessageStory, command: Option<&SuggestedCommand>) -> St
     format!("{advice}\n{}", command.map(SuggestedCommand::to_block).unwrap_or_default())
 }
 
-impl ShownHistory {
+impl ShownStories {
     pub(super) fn has_stories(&self) -> bool {
         !self.stories.is_empty()
     }

@@ -1,15 +1,15 @@
 use std::collections::HashMap;
 
 use jiff::Timestamp;
+use redrive_brokers::interface::MessageVisitor as _;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
-use redrive_replay::message::Message;
-use redrive_replay::message::fingerprint::Fingerprint;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::actions::inspect::InspectionCounter;
-use crate::brokers::interface::MessageVisitor as _;
-use crate::cli::suggested_command::SuggestedCommand;
+use crate::actions::read::inspect::InspectionCounter;
+use crate::cli::render::suggested_command::SuggestedCommand;
 
 fn message(headers: &[(&str, &str)], body: &Value) -> Message {
     let mut message = Message { body: body.to_string().into_bytes(), ..Message::default() };
@@ -39,7 +39,7 @@ fn output_with_coverage(
     let queue = ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned());
     let spec = json!({"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}});
     let pipeline =
-        Some(crate::resources::RetryPipeline::new("orders", serde_json::from_value(spec).unwrap()).into());
+        Some(redrive_resources::RetryPipeline::new("orders", serde_json::from_value(spec).unwrap()).into());
     let queue = ReadableQueue { headers: Some(vec!["version".to_owned()]), pipeline, allows_bodies, ..queue };
     let request = InspectRequest {
         samples: search.map_or(0, |_| 5),

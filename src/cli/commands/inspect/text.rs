@@ -4,19 +4,19 @@ mod causes;
 
 use std::fmt::Write as _;
 
-use redrive_replay::framework::{CustomFrameworkRow, FrameworkColumn};
-use redrive_replay::message::broker::BrokerKind;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::framework::{CustomFrameworkRow, FrameworkColumn};
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_topology::formatting::counted;
 
 use super::commands::InspectCommands;
 use super::retries;
-use crate::actions::collection::note_label;
-use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
-use crate::actions::leased_read::mark_count;
-use crate::actions::retry_report::RetryReport;
-use crate::brokers::interface::Capabilities;
-use crate::cli::replay::text::{buckets, number, paragraph};
-use crate::cli::suggested_command::TERMINAL_COLUMNS;
+use crate::actions::access::leased_read::mark_count;
+use crate::actions::read::collection::note_label;
+use crate::actions::read::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
+use crate::actions::read::retry_report::RetryReport;
+use crate::cli::commands::replay::text::{buckets, number, paragraph};
+use crate::cli::render::suggested_command::TERMINAL_COLUMNS;
 
 /// The height of the short output, without sample messages.
 const SCREEN_LINES: usize = 28;

@@ -9,26 +9,25 @@ use futures::future::join_all;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{DeleteParams, ListParams};
 use kube::{Api, Client, ResourceExt};
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::annotations::BATCH;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
 
 use super::error::{ReplayFlagError, ReplayStartError};
 use super::listing::describe_unlisted;
 use super::{ReplayArguments, text};
-use crate::actions::cluster::Connected;
-use crate::actions::control::{ReplayAction, control};
-use crate::actions::create::{create, generated_name};
+use crate::actions::access::cluster::Connected;
 use crate::actions::error::ActionError;
-use crate::actions::plan_listing::is_small_plan;
-use crate::brokers::interface::Capabilities;
-use crate::cli::CommandOutcome;
+use crate::actions::replay::control::{ReplayAction, control};
+use crate::actions::replay::create::{create, generated_name};
+use crate::actions::replay::plan_listing::is_small_plan;
 use crate::cli::confirm::{ask, require_terminal};
+use crate::cli::render::table::table;
 use crate::cli::signals::interruption;
-use crate::cli::table::table;
-use crate::cli::{CommandError, print};
-use crate::resources::annotations::BATCH;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
+use crate::cli::{CommandError, CommandOutcome, print};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// If no further plan is complete within this time, the remaining pipelines are left out.

@@ -3,17 +3,17 @@
 use std::fmt::Write as _;
 
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_resources::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 use tokio_util::sync::CancellationToken;
 
 use super::error::{ReplayFlagError, ReplayStartError};
 use super::flags::Header;
-use crate::actions::cluster::Connected;
-use crate::actions::edit_examples::{EditExample, read_examples};
+use crate::actions::access::cluster::Connected;
 use crate::actions::input_file::{SizeLimit, read_text};
-use crate::cli::escape::clean;
+use crate::actions::replay::edit_examples::{EditExample, read_examples};
+use crate::cli::render::escape::clean;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
-use crate::resources::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 
 const PATCH_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: " and can't be a patch" };
 

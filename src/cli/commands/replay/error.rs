@@ -1,12 +1,12 @@
 //! Why `redrive replay` starts no replay.
 
-use redrive_replay::dead_letter::broker_rules::TargetNameError;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::broker_rules::TargetNameError;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_resources::ReplayOperation;
 
 use crate::actions::input_file::InputFileError;
-use crate::cli::escape::lines;
-use crate::cli::queue_access::ExplainedScanError;
-use crate::resources::ReplayOperation;
+use crate::cli::flags::queue_access::ExplainedScanError;
+use crate::cli::render::escape::lines;
 
 /// Why the flags describe no valid replay.
 #[derive(Debug, thiserror::Error)]

@@ -1,10 +1,10 @@
 //! Reads the list of `--fingerprints-from`.
 
-use redrive_replay::message::fingerprint::{Fingerprint, InvalidFingerprint};
+use redrive_dead_letter::message::fingerprint::{Fingerprint, InvalidFingerprint};
+use redrive_resources::MAX_SELECTED_FINGERPRINTS;
 use serde::Deserialize;
 
 use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
-use crate::resources::MAX_SELECTED_FINGERPRINTS;
 
 /// The size limit of the list. It is high because the lines of an export contain whole messages.
 const LIST_LIMIT: SizeLimit =

@@ -3,9 +3,9 @@
 use std::str::FromStr;
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_resources::{DeathReason, MAX_RATE};
 
-use crate::cli::units::MessageRate;
-use crate::resources::{DeathReason, MAX_RATE};
+use crate::cli::render::units::MessageRate;
 
 /// A header and its exact text.
 #[derive(Clone, Debug, PartialEq, Eq)]

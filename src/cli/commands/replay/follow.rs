@@ -11,24 +11,23 @@ use indicatif::{ProgressBar, ProgressStyle};
 use kube::core::Status;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::{self, watch_object};
-use redrive_replay::words::BrokerWords;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::DlqReplay;
+use redrive_resources::conditions::ReplayReason;
 use tokio_util::sync::CancellationToken;
 
 use super::edit::print_examples;
 use super::listing::print_listing;
 use super::short_text::{ReplayText, describe_new_failures};
 use super::text;
-use crate::actions::cause_rows::read_pipeline_causes;
-use crate::actions::cluster::Connected;
-use crate::actions::direct_replay::request_name;
+use crate::actions::access::cluster::Connected;
 use crate::actions::error::refusal;
-use crate::brokers::interface::Capabilities;
-use crate::cli::CommandOutcome;
-use crate::cli::output::OutputFormat;
+use crate::actions::replay::cause_rows::read_pipeline_causes;
+use crate::actions::replay::direct_replay::request_name;
+use crate::cli::render::output::OutputFormat;
 use crate::cli::signals::stop_on_signals;
-use crate::cli::{CommandError, print};
-use crate::resources::DlqReplay;
-use crate::resources::conditions::ReplayReason;
+use crate::cli::{CommandError, CommandOutcome, print};
 
 /// The shortest time between two lines that only show progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);

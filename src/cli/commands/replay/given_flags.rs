@@ -6,7 +6,7 @@ use clap::Args as _;
 use clap::parser::ValueSource;
 use redrive_topology::formatting::shell_word;
 
-use crate::cli::replay::ReplayArguments;
+use crate::cli::commands::replay::ReplayArguments;
 
 pub(super) struct GivenFlags {
     command: clap::Command,

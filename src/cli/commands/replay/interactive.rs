@@ -5,8 +5,11 @@ use std::pin::pin;
 
 use kube::ResourceExt;
 use kube::api::DeleteParams;
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::words::capitalized;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::words::capitalized;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, Duration};
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
@@ -15,19 +18,15 @@ use super::error::ReplayStartError;
 use super::follow::{FollowError, Screen, Until};
 use super::listing::print_listing;
 use super::{ReplayArguments, refused, text};
-use crate::actions::cause_rows::read_pipeline_causes;
-use crate::actions::cluster::Connected;
-use crate::actions::control::{ReplayAction, control};
-use crate::actions::create::{create, derive_deadline};
+use crate::actions::access::cluster::Connected;
 use crate::actions::error::ActionError;
-use crate::brokers::interface::Capabilities;
-use crate::cli::CommandOutcome;
+use crate::actions::replay::cause_rows::read_pipeline_causes;
+use crate::actions::replay::control::{ReplayAction, control};
+use crate::actions::replay::create::{create, derive_deadline};
 use crate::cli::confirm::ask;
+use crate::cli::render::suggested_command::SuggestedCommand;
 use crate::cli::signals::interruption;
-use crate::cli::suggested_command::SuggestedCommand;
-use crate::cli::{CommandError, print};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, Duration};
+use crate::cli::{CommandError, CommandOutcome, print};
 
 /// The time after which the operator ends a suspended replay that a killed command has left behind.
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);

@@ -2,18 +2,18 @@
 
 use std::fmt::Display;
 
-use redrive_replay::words::{BrokerWords, capitalized};
+use redrive_dead_letter::words::{BrokerWords, capitalized};
+use redrive_resources::DlqReplay;
 use tokio_util::sync::CancellationToken;
 
 use super::error::ReplayStartError;
 use super::text::paragraph;
-use crate::actions::cluster::Connected;
-use crate::actions::plan_listing::{ListedMessage, PlanListing};
-use crate::cli::escape::clean;
+use crate::actions::access::cluster::Connected;
+use crate::actions::replay::plan_listing::{ListedMessage, PlanListing};
+use crate::cli::render::escape::clean;
+use crate::cli::render::table::table;
 use crate::cli::signals::stop_on_signals;
-use crate::cli::table::table;
 use crate::cli::{CommandError, print};
-use crate::resources::DlqReplay;
 
 /// With this width of the error, a row with a UUID fits 100 columns.
 const ERROR_COLUMNS: usize = 32;

@@ -1,18 +1,18 @@
 //! Converts flags to a manifest. Pure: uses neither the cluster nor a clock.
 
 use k8s_openapi::jiff::Timestamp;
-use redrive_replay::sqs::format::function_name;
-
-use super::ReplayArguments;
-use super::error::ReplayFlagError;
-use crate::actions::create::generated_name;
-use crate::cli::CommandError;
-use crate::cli::accept_loss::to_accepted_losses;
-use crate::cli::place::QueueOrExchange;
-use crate::resources::{
+use redrive_dead_letter::sqs::format::function_name;
+use redrive_resources::{
     AfterRelease, Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure,
     Pace, PipelineRef, Ramp, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
 };
+
+use super::ReplayArguments;
+use super::error::ReplayFlagError;
+use crate::actions::replay::create::generated_name;
+use crate::cli::CommandError;
+use crate::cli::flags::accept_loss::to_accepted_losses;
+use crate::cli::flags::place::QueueOrExchange;
 
 /// The minimum length of a justification, in characters.
 const MIN_JUSTIFICATION: usize = 5;

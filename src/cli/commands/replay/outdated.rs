@@ -2,9 +2,10 @@
 
 use std::ffi::OsString;
 
+use redrive_resources::DlqReplay;
+
 use super::given_flags::GivenFlags;
-use crate::cli::suggested_command::SuggestedCommand;
-use crate::resources::DlqReplay;
+use crate::cli::render::suggested_command::SuggestedCommand;
 
 /// They would repeat a name, or only make another plan.
 const ONE_TIME_FLAGS: [&str; 4] = ["outdated", "dry_run", "name", "archive"];

@@ -1,9 +1,9 @@
 //! The result of a replay by cause, as text.
 
-use crate::actions::result_view::{ResultRow, ResultView};
-use crate::cli::escape::clean;
-use crate::cli::table::table;
-use crate::cli::units::number;
+use crate::actions::replay::result_view::{ResultRow, ResultView};
+use crate::cli::render::escape::clean;
+use crate::cli::render::table::table;
+use crate::cli::render::units::number;
 
 /// The widest error in the table. Its end tells more than its package.
 const ERROR_COLUMNS: usize = 28;

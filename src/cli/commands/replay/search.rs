@@ -3,22 +3,21 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::ScanError;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::export::ExportedMessage;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, PolicyNeed, Selection};
 
 use super::ReplayArguments;
 use super::error::ReplayStartError;
 use super::selection::{scan_limit, selection_gaps};
+use crate::actions::access::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::actions::error::ActionError;
-use crate::actions::export::{ExportSummary, MessageExport};
-use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::brokers::interface::ScanError;
-use crate::cli::CommandError;
-use crate::cli::CommandOutcome;
+use crate::actions::read::export::{ExportSummary, MessageExport};
 use crate::cli::cluster::get_pipeline;
-use crate::cli::escape::lines;
-use crate::cli::queue_access::ChosenQueue;
-use crate::resources::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, PolicyNeed, Selection};
+use crate::cli::flags::queue_access::ChosenQueue;
+use crate::cli::render::escape::lines;
+use crate::cli::{CommandError, CommandOutcome};
 
 /// How long an interrupted read of planned messages may take to requeue its messages in order.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -139,7 +138,7 @@ fn fingerprints(summary: &ExportSummary, words: BrokerWords) -> Result<Vec<Strin
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::message::fingerprint::Fingerprint;
+    use redrive_dead_letter::message::fingerprint::Fingerprint;
 
     use super::*;
 

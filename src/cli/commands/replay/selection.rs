@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 
 use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
-use redrive_replay::cause;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::cause;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::search::TextSearch;
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::rules::NO_CAUSE_ID;
+use redrive_resources::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, OutdatedRecords, Selection, Time};
 
 use super::fingerprints::{FingerprintListError, read_list};
 use super::flags::{Header, Reason, moment};
-use crate::actions::export::ExportSummary;
-use crate::brokers::interface::Capabilities;
-use crate::cli::broker_access::{BrokerAccessError, check_message_ids, refuse_flags};
-use crate::resources::rules::NO_CAUSE_ID;
-use crate::resources::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, OutdatedRecords, Selection, Time};
+use crate::actions::read::export::ExportSummary;
+use crate::cli::flags::broker_access::{BrokerAccessError, check_message_ids, refuse_flags};
 
 /// The maximum number of messages to read without `--scan-limit`, as in a replay.
 const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;

@@ -3,14 +3,13 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_replay::settings::{RunGuard, RunPace};
-use redrive_replay::words::{BrokerWords, capitalized};
-use redrive_topology::formatting;
-
-use crate::brokers::interface::Capabilities;
-use crate::resources::{
+use redrive_resources::{
     AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
 };
+use redrive_topology::formatting;
 
 /// The maximum number of fingerprints that are listed individually.
 const MAX_SHOWN_FINGERPRINTS: usize = 3;

@@ -1,21 +1,21 @@
 //! The plan and the result of a replay for the user who has requested it. `--details` shows them whole.
 
 use jiff::Timestamp;
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::words::BrokerWords;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{
+    DlqReplay, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason, StoredCode, StoredFinding,
+};
 use redrive_topology::finding_code::FindingCode;
 
 use super::result_table::answer_line;
 use super::text::{self, clean, number, row};
-use crate::actions::cause_rows::planned_rows;
-use crate::actions::replay_result::result_figures;
-use crate::actions::result_view::ResultView;
-use crate::brokers::interface::Capabilities;
-use crate::cli::cause_cells::cause_table;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{
-    DlqReplay, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason, StoredCode, StoredFinding,
-};
+use crate::actions::replay::cause_rows::planned_rows;
+use crate::actions::replay::replay_result::result_figures;
+use crate::actions::replay::result_view::ResultView;
+use crate::cli::render::cause_cells::cause_table;
 
 const MAX_CAUSES: usize = 3;
 
@@ -133,7 +133,7 @@ fn brief_overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilit
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::cause::row::SeenPeriod;
+    use redrive_dead_letter::cause::row::SeenPeriod;
     use serde_json::json;
 
     use super::*;

@@ -7,11 +7,17 @@ use std::io::IsTerminal;
 use std::sync::LazyLock;
 
 use jiff::Timestamp;
-use redrive_replay::cause::UNTYPED_ERROR;
-use redrive_replay::cause::row::CauseRow;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::cause::UNTYPED_ERROR;
+use redrive_dead_letter::cause::row::CauseRow;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::conditions::{ReplayReason, cut};
+use redrive_resources::{
+    Bucket, CauseCount, DlqReplay, Histogram, ReplayFrom, ReplayOperation, ReplayPlan, ReplayProgress,
+    ReplaySummary, ReplayTo, StoredFinding,
+};
 use redrive_topology::finding::Severity;
 use redrive_topology::formatting;
 use redrive_topology::remedy_command::RemedyCommand;
@@ -21,21 +27,15 @@ use textwrap::core::Word;
 
 use super::result_table::{answer_line, result_table};
 use super::settings::settings;
-use crate::actions::cause_rows::planned_rows;
-use crate::actions::edit_examples::describe_edit;
-use crate::actions::replay_result::result_figures;
-use crate::actions::result_view::ResultView;
-use crate::brokers::interface::Capabilities;
-use crate::cli::cause_cells::cause_table;
-pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
-use crate::cli::suggested_command::SuggestedCommand;
-pub(in crate::cli) use crate::cli::units::number;
-use crate::cli::wrap::{WIDTH, at_spaces, fill};
-use crate::resources::conditions::{ReplayReason, cut};
-use crate::resources::{
-    Bucket, CauseCount, DlqReplay, Histogram, ReplayFrom, ReplayOperation, ReplayPlan, ReplayProgress,
-    ReplaySummary, ReplayTo, StoredFinding,
-};
+use crate::actions::replay::cause_rows::planned_rows;
+use crate::actions::replay::edit_examples::describe_edit;
+use crate::actions::replay::replay_result::result_figures;
+use crate::actions::replay::result_view::ResultView;
+use crate::cli::render::cause_cells::cause_table;
+pub(in crate::cli) use crate::cli::render::escape::{clean, is_invisible, lines};
+use crate::cli::render::suggested_command::SuggestedCommand;
+pub(in crate::cli) use crate::cli::render::units::number;
+use crate::cli::render::wrap::{WIDTH, at_spaces, fill};
 
 /// The maximum number of values in one section of the histogram.
 pub(super) const SHOWN: usize = 10;

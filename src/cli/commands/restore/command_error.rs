@@ -3,8 +3,8 @@
 use super::unfinished::UnfinishedArchiveError;
 use crate::actions::input_file::InputFileError;
 use crate::actions::restore::RestoreError;
-use crate::cli::escape::clean;
-use crate::cli::queue_access::ExplainedScanError;
+use crate::cli::flags::queue_access::ExplainedScanError;
+use crate::cli::render::escape::clean;
 
 const UNTOUCHED: &str = "No message was restored.";
 

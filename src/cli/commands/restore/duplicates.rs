@@ -2,14 +2,14 @@
 
 use std::io::{IsTerminal as _, stdin, stdout};
 
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::message::broker::BrokerKind;
 
 use super::command_error::RestoreCommandError;
 use crate::actions::restore::{QueueRestore, RestoreError};
 use crate::cli::CommandError;
 use crate::cli::confirm::ask;
-use crate::cli::escape::clean;
-use crate::cli::queue_access::ChosenQueue;
+use crate::cli::flags::queue_access::ChosenQueue;
+use crate::cli::render::escape::clean;
 
 /// Whether the user wants to go on. A script is not asked, and its restore reads nothing.
 pub(super) async fn confirm(restore: &mut QueueRestore, chosen: &ChosenQueue) -> Result<bool, CommandError> {

@@ -8,8 +8,8 @@ use std::fs::File;
 use std::io::{self, BufRead as _, BufReader};
 use std::path::Path;
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::export::UnfinishedDiscard;
-use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -6,22 +6,22 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use redrive_replay::cause::row::CauseRow;
+use redrive_dead_letter::cause::row::CauseRow;
 use redrive_replay::inspection::depth_trend::DepthTrend;
+use redrive_resources::{DlqReplay, RecoveryStatus, RetryPipeline};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::pipelines_text::{inspect_command, pipeline_state, replay_state, to_text};
 use super::{StatusArguments, StatusCommandError, StatusScreen};
-use crate::actions::cluster::Connected;
-use crate::actions::collection::CollectionReport;
-use crate::actions::list;
+use crate::actions::access::cluster::Connected;
+use crate::actions::access::list;
+use crate::actions::access::rights::is_permitted_on;
 use crate::actions::overview::{
     CauseList, ClusterQuery, DataAge, LiveAccess, OverviewMonitor, PipelineRow, QueueOverviewRow,
     UserConnector,
 };
-use crate::actions::rights::is_permitted_on;
-use crate::resources::{DlqReplay, RecoveryStatus, RetryPipeline};
+use crate::actions::read::collection::CollectionReport;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -4,19 +4,19 @@ use std::fmt::Write as _;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::conditions::PipelineCondition;
+use redrive_resources::{DlqReplay, RecoveryState, RetryPipeline};
 
 use super::StatusArguments;
 use super::text::{
     QueueCauses, cause_table, collection_notes, count, depth, estimate_note, notes, queue_table, sparkline,
 };
+use crate::actions::overview::recovery_label::recovery_label;
 use crate::actions::overview::{
     DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow, full_name, is_awaiting_approval,
 };
-use crate::actions::recovery_label::recovery_label;
-use crate::cli::suggested_command::SuggestedCommand;
-use crate::resources::conditions::PipelineCondition;
-use crate::resources::{DlqReplay, RecoveryState, RetryPipeline};
+use crate::cli::render::suggested_command::SuggestedCommand;
 
 /// The state of a resource whose current spec the operator has not reported on yet.
 const PENDING: &str = "Pending";

@@ -4,19 +4,19 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::words::BrokerWords;
+use redrive_brokers::interface::DiscoveredQueue;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::roles::RouteRole;
 use serde_json::json;
 
 use super::text::{QueueCauses, cause_table, collection_notes, estimate_note, notes, queue_table};
 use super::{StatusArguments, StatusCommandError, StatusScreen};
-use crate::actions::missing::suggest_vhost;
-use crate::actions::missing_dlq::ConsumerWithoutDlq;
+use crate::actions::access::missing::suggest_vhost;
+use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::overview::{DeadLetterOverview, OverviewMonitor, QueueOverviewRow};
-use crate::actions::port_forward::ReachedBroker;
-use crate::brokers::interface::DiscoveredQueue;
-use crate::cli::replay::text::paragraph;
+use crate::actions::read::missing_dlq::ConsumerWithoutDlq;
+use crate::cli::commands::replay::text::paragraph;
 
 pub(super) async fn read(
     arguments: &StatusArguments,

@@ -1,18 +1,18 @@
 //! The parts of the text that a cluster and a broker share.
 
 use jiff::Timestamp;
-use redrive_replay::cause::row::{CauseRow, describe_percent};
-use redrive_replay::words::BrokerWords;
+use redrive_brokers::interface::DiscoveredQueue;
+use redrive_dead_letter::cause::row::{CauseRow, describe_percent};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::StatusArguments;
-use crate::actions::collection::note_label;
-use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
+use crate::actions::access::leased_read::{APPROXIMATE_COUNTS, mark_count};
 use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, OmissionReasons, QueueOverviewRow};
-use crate::brokers::interface::DiscoveredQueue;
-use crate::cli::cause_cells::{RETRYING, cause_cells};
-use crate::cli::escape::clean;
-use crate::cli::replay::text::{number, paragraph};
+use crate::actions::read::collection::note_label;
+use crate::cli::commands::replay::text::{number, paragraph};
+use crate::cli::render::cause_cells::{RETRYING, cause_cells};
+use crate::cli::render::escape::clean;
 
 /// The causes of one queue that are shown without `--all`, unless more of them still fail.
 const SHOWN_CAUSES: usize = 3;

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use tokio::time::{Instant, timeout};
 
 use super::{StatusCommandError, StatusScreen};
-use crate::cli::output::{OutputError, OutputFormat};
+use crate::cli::render::output::{OutputError, OutputFormat};
 use crate::cli::{CommandError, CommandOutcome};
 
 const INTERVAL: Duration = Duration::from_secs(2);

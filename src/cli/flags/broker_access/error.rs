@@ -3,15 +3,15 @@
 use std::io;
 use std::path::PathBuf;
 
-use redrive_replay::sqs::format::address::SqsAddressError;
+use redrive_brokers::endpoint::SqsEndpointError;
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::EndpointError;
+use redrive_dead_letter::sqs::format::address::SqsAddressError;
 
 use super::PASSWORD;
 use super::address::GivenAddressError;
 use crate::actions::error::ActionError;
-use crate::brokers::endpoint::SqsEndpointError;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::EndpointError;
-use crate::cli::escape::lines;
+use crate::cli::render::escape::lines;
 
 /// No variant has the broker's address as it was given, because it may contain a password.
 #[derive(Debug, thiserror::Error)]

@@ -3,15 +3,18 @@
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::interface::{Broker, LedgerState};
+#[cfg(feature = "kafka")]
+use redrive_brokers::kafka::KafkaOptions;
+#[cfg(feature = "kafka")]
+use redrive_brokers::kafka::config::ClientConfig;
+use redrive_brokers::kafka_options::MAX_TOPIC_LENGTH;
+use redrive_resources::RetryPipelineSpec;
+
 use super::{BrokerAccess, BrokerAccessError, PASSWORD, TYPED_PASSWORD, prompt_once, read_secret, variable};
 #[cfg(feature = "kafka")]
-use crate::actions::direct_replay::files::state_directory;
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::{Broker, LedgerState};
-#[cfg(feature = "kafka")]
-use crate::brokers::kafka::{KafkaOptions, config::ClientConfig};
-use crate::brokers::kafka_options::MAX_TOPIC_LENGTH;
-use crate::resources::RetryPipelineSpec;
+use crate::actions::replay::direct_replay::files::state_directory;
 
 /// The heading of the flags in the help.
 pub(in crate::cli) const HEADING: &str = "Kafka";
@@ -113,7 +116,7 @@ impl KafkaArguments {
 
     #[cfg(not(feature = "kafka"))]
     fn to_endpoint(&self, _: &str, _: &ClientProperties) -> Result<BrokerEndpoint, BrokerAccessError> {
-        Err(BrokerAccessError::KafkaSettings(crate::brokers::endpoint::NO_KAFKA.into()))
+        Err(BrokerAccessError::KafkaSettings(redrive_brokers::endpoint::NO_KAFKA.into()))
     }
 }
 

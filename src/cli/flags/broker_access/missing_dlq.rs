@@ -1,11 +1,12 @@
 //! The error for a missing queue. For a consumer without a dead-letter queue, it shows how to create one.
 
+use redrive_brokers::interface::Broker;
+
 use super::BrokerAccess;
+use crate::actions::access::missing;
 use crate::actions::error::ActionError;
-use crate::actions::missing;
-use crate::actions::missing_dlq::ConsumerWithoutDlq;
-use crate::brokers::interface::Broker;
-use crate::cli::escape::lines;
+use crate::actions::read::missing_dlq::ConsumerWithoutDlq;
+use crate::cli::render::escape::lines;
 
 impl BrokerAccess {
     pub(in crate::cli) async fn require_queue(

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::nats_url::{NatsUrl, format_nats_url};
+use redrive_brokers::rabbitmq::EndpointError;
+
 use super::{BrokerAccess, BrokerAccessError, PASSWORD, TYPED_PASSWORD, prompt_once, read_pem, variable};
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::nats_url::{NatsUrl, format_nats_url};
-use crate::brokers::rabbitmq::EndpointError;
 
 /// The heading of the flags in the help.
 pub(in crate::cli) const HEADING: &str = "NATS";

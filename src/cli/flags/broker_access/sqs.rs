@@ -1,13 +1,13 @@
 //! Amazon SQS, as `--broker` or `--queue` names it. Credentials and the endpoint come from the AWS SDK, not from flags.
 
-use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::sqs::format::Arn;
-use redrive_replay::sqs::format::address::SqsAddress;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::interface::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::sqs::format::Arn;
+use redrive_dead_letter::sqs::format::address::SqsAddress;
+use redrive_resources::RetryPipelineSpec;
 
 use super::{BrokerAccess, BrokerAccessError};
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::Capabilities;
-use crate::resources::RetryPipelineSpec;
 
 impl BrokerAccess {
     pub(super) fn is_sqs(&self) -> bool {

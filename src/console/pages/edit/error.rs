@@ -1,12 +1,12 @@
 //! Why the fields of a form make no edit.
 
-use redrive_replay::edit::by_example::ExampleError;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::edit::by_example::ExampleError;
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_resources::MAX_SELECTED_FINGERPRINTS;
 use redrive_topology::validate::Problem;
 
 use crate::console::pages::parts::number;
-use crate::resources::MAX_SELECTED_FINGERPRINTS;
 
 #[derive(Debug, thiserror::Error)]
 pub(in crate::console::pages) enum EditFormError {

@@ -1,8 +1,9 @@
 //! Decides whether a sent form makes a plan, or first shows what its edit does to the selected messages.
 
 use maud::{Markup, html};
-use redrive_replay::edit::by_example::ExamplePatch;
-use redrive_replay::words::BrokerWords;
+use redrive_dead_letter::edit::by_example::ExamplePatch;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_resources::{MAX_SELECTED_FINGERPRINTS, ReplayEdit, Selection};
 use sha2::{Digest, Sha256};
 
 use super::{EditFields, EditFormError, NEXT_EXAMPLE, PREVIEW, examples, statements};
@@ -11,7 +12,6 @@ use crate::console::error::PageError;
 use crate::console::pages::parts::{counted, number};
 use crate::console::scans::{QueueSource, Scans};
 use crate::console::team::MessageData;
-use crate::resources::{MAX_SELECTED_FINGERPRINTS, ReplayEdit, Selection};
 
 pub(in crate::console::pages) enum EditReview {
     Accepted {
@@ -120,8 +120,9 @@ fn results(example: &ExamplePatch, trial: &EditTrial, is_listed: bool, words: Br
 
 #[cfg(test)]
 mod tests {
+    use redrive_brokers::interface::Capabilities;
+
     use super::*;
-    use crate::brokers::interface::Capabilities;
 
     fn review(body: &str, previewed: &str, selected: &[String]) -> Result<EditReview, EditFormError> {
         let form = format!(r#"set_headers=&original={{"a":1}}&body={body}&previewed={previewed}"#);

@@ -7,7 +7,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
-use redrive_replay::words::capitalized;
+use redrive_dead_letter::words::capitalized;
 use serde::Deserialize;
 
 use super::{TITLE, address};

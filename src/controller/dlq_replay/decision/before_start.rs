@@ -4,22 +4,25 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
 use kube::ResourceExt;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::preflight::STAYING_FINDINGS;
-use redrive_replay::words::BrokerWords;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::field_phrase::FieldPhrase;
+use redrive_resources::{
+    AdmittedBy, DlqReplay, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time,
+};
 use redrive_topology::finding_code::FindingCode;
+use redrive_worker::plan;
 
 use super::super::approval::{self, Allowance, ApprovalState};
 use super::super::conditions::ReplayConditionUpdate;
 use super::super::facts::ReplayFacts;
 use super::super::line::Turn;
 use super::super::planning::FailedPlan;
+use super::super::refusal;
 use super::super::resolve::Unverifiable;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
-use super::super::{history, refusal};
-use crate::replay_worker::plan;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::field_phrase::FieldPhrase;
-use crate::resources::{AdmittedBy, DlqReplay, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time};
+use crate::controller::dlq_replay::status_records;
 
 /// The interval between checks of a replay that waits for another object, and between attempts to plan.
 const RECHECK: Duration = Duration::from_secs(3);
@@ -60,7 +63,7 @@ pub(super) fn end_if_cancelled_or_copied(facts: &ReplayFacts) -> Decision {
     }
     let text =
         "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
-    end_if(history::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
+    end_if(status_records::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
 }
 
 pub(super) fn end_if_plan_has_expired(facts: &ReplayFacts) -> Decision {
@@ -124,13 +127,15 @@ fn is_accepted(replay: &DlqReplay) -> bool {
 pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> Decision {
     let replay = &facts.replay;
     let name = replay.name_any();
-    let hash = history::spec_hash(&replay.spec);
-    let recorded = pipeline.status.as_ref().and_then(|status| history::has_run(status, &name, &hash));
+    let hash = status_records::spec_hash(&replay.spec);
+    let recorded = pipeline.status.as_ref().and_then(|status| status_records::has_run(status, &name, &hash));
     end_if(recorded.map(|text| (ReplayReason::AlreadyRun, text)))?;
     end_if(refusal::recovery(replay, pipeline))?;
     end_if(refusal::policy(replay, pipeline, facts.settings.audit.is_some()))?;
     end_if(facts.beyond_grants.as_ref().map(|text| (ReplayReason::PreflightFailed, text)))?;
-    end_if(facts.finished.has_run(replay).then_some((ReplayReason::AlreadyRun, history::HAS_RUN_BEFORE)))
+    end_if(
+        facts.finished.has_run(replay).then_some((ReplayReason::AlreadyRun, status_records::HAS_RUN_BEFORE)),
+    )
 }
 
 /// The plan in the status, unless pace or guard have changed since. An approved plan stays valid, because the API

@@ -2,11 +2,12 @@
 
 use std::ops::ControlFlow::Continue;
 
+use redrive_resources::RetryPipeline;
+use redrive_resources::conditions::ReplayReason;
+
 use super::super::facts::ReplayFacts;
 use super::super::step::{Decision, end};
 use super::before_start::{untouched, wait};
-use crate::resources::RetryPipeline;
-use crate::resources::conditions::ReplayReason;
 
 /// Delays the plan, so that it includes the messages that fail until the fix has arrived.
 pub(super) fn await_release(facts: &ReplayFacts, pipeline: &RetryPipeline) -> Decision {

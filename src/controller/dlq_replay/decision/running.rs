@@ -4,6 +4,8 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
 use redrive_replay::run::ReplayStage;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplayOperation};
 
 use super::super::conditions::{ReplayConditionUpdate, ReplayPhase};
 use super::super::facts::ReplayFacts;
@@ -11,8 +13,6 @@ use super::super::finalizer;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use crate::kubernetes::replay::WorkerState;
 use crate::kubernetes::replay::heartbeat::{MAX_SILENCE, silence};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ReplayOperation};
 
 /// The interval between checks of a worker that ends by itself.
 const ENDING_RECHECK: Duration = Duration::from_secs(1);

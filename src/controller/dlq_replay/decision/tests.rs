@@ -3,6 +3,11 @@
 use std::sync::LazyLock;
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_resources::annotations::{HAS_RUN, REPLAY_FINALIZER};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{ReplayOperation, ReplayProgress, Time};
+use redrive_worker::plan;
+use redrive_worker::plan::NewPlan;
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -12,10 +17,6 @@ use super::super::resolve::Unverifiable;
 use super::*;
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState::{self, *};
-use crate::replay_worker::plan::{self, NewPlan};
-use crate::resources::annotations::{HAS_RUN, REPLAY_FINALIZER};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{ReplayOperation, ReplayProgress, Time};
 
 type Facts = ReplayFacts<'static>;
 
@@ -188,13 +189,12 @@ fn a_replay_never_runs_twice() {
     in_config_map.finished.add(&new.replay, None);
     assert_step(&in_config_map, "End AlreadyRun: has run before");
 
-    let hash = history::spec_hash(&new.replay.spec);
+    let hash = status_records::spec_hash(&new.replay.spec);
     let record =
         json!({"name": "r", "specHash": hash, "result": "Completed", "finished": ago(HOUR), "moved": 7});
     assert_step(&facts(&[], &json!({"status": {"replays": [record]}})), "End AlreadyRun: moved 7 messages");
 
-    let copy =
-        json!({"metadata": {"uid": "restored", "annotations": {HAS_RUN: history::run_mark(&new.replay)}}});
+    let copy = json!({"metadata": {"uid": "restored", "annotations": {HAS_RUN: status_records::run_mark(&new.replay)}}});
     assert_step(&facts(&[&copy], &json!({})), "End AlreadyRun: from a backup");
 }
 

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::BrokerError;
 use redrive_replay::recovery::count::RecoveryCount;
-use redrive_replay::recovery::traffic::{TrafficHistory, TrafficSample};
+use redrive_replay::recovery::traffic::{TrafficSample, TrafficSamples};
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::brokers::interface::BrokerError;
 use crate::controller::consumer_verdicts::LastConsumerCheck;
 use crate::controller::dlq_replay::refusal;
 use crate::controller::recovery::breaker::prevents_draining;
@@ -105,7 +105,7 @@ fn ended() -> Value {
 }
 
 fn of_user(patch: &Value) -> DlqReplay {
-    patched(json!(DlqReplay::new("mine", crate::resources::DlqReplaySpec::default())), patch)
+    patched(json!(DlqReplay::new("mine", redrive_resources::DlqReplaySpec::default())), patch)
 }
 
 #[rstest]
@@ -239,7 +239,7 @@ fn overload_limits_replays_until_it_expires_or_the_pace_is_raised(
 
 #[test]
 fn slow_read_is_repeated_later_without_a_budget() {
-    let mut traffic = TrafficHistory::default();
+    let mut traffic = TrafficSamples::default();
     let mut timing = RecoveryTiming::default();
     timing.restart(true, NOW);
     timing.on_count(SEVEN_DUE, Duration::from_secs(4), NOW);

@@ -4,6 +4,10 @@ use std::time::{Duration, Instant};
 
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
+use redrive_brokers::interface::BrokerError;
+use redrive_resources::annotations::RELEASE;
+use redrive_resources::conditions::{PipelineReason, now, shortened};
+use redrive_resources::{Cleanup, CleanupStage, RetryPipeline};
 use redrive_topology::names::is_originals_queue;
 
 use super::super::super::api_server::WriteError;
@@ -11,10 +15,6 @@ use super::super::super::events::EventKind;
 use super::super::removal::{Deletion, RemovalResult, RemovalStep};
 use super::super::{conditions, report, update_status};
 use super::{CleanupNext, CleanupStop, since};
-use crate::brokers::interface::BrokerError;
-use crate::resources::annotations::RELEASE;
-use crate::resources::conditions::{PipelineReason, now, shortened};
-use crate::resources::{Cleanup, CleanupStage, RetryPipeline};
 
 /// The time between two checks of queues that hold messages.
 const RECHECK: Duration = Duration::from_secs(15);

@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::{StreamDeletion, StreamDeletionMode};
+use redrive_resources::RetryPipeline;
+use redrive_resources::conditions::PipelineReason;
+
 use super::super::obstacle::Obstacle;
 use super::super::{changed_broker, conditions, report, resolve, takeover, uid, update_status};
 use super::{CleanupNext, give_up_later};
-use crate::brokers::interface::{StreamDeletion, StreamDeletionMode};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::vhost::VhostError;
-use crate::resources::RetryPipeline;
-use crate::resources::conditions::PipelineReason;
 
 /// The maximum time between two attempts.
 const RECHECK: Duration = Duration::from_secs(30);

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::{Broker, BrokerError, DeadLetterTopics};
+use redrive_resources::conditions::PipelineReason;
+use redrive_resources::{RecordedLedger, RetryPipelineSpec};
 use redrive_topology::desired::QueuePurpose;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::rights::UsedName;
 
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
-use crate::brokers::interface::{Broker, BrokerError, DeadLetterTopics};
 use crate::controller::pipeline_clients::PipelineClients;
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::resources::conditions::PipelineReason;
-use crate::resources::{RecordedLedger, RetryPipelineSpec};
 
 /// How long one poll counts dead letters. The next poll continues the count.
 const COUNT_TIME: Duration = Duration::from_secs(10);

@@ -14,19 +14,19 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
+use redrive_brokers::interface::{BrokerError, BrokerStorage};
+use redrive_resources::annotations::ACCEPT_BROKER;
+use redrive_resources::{RetryPipeline, RetryPipelineStatus};
 
 use self::result::PollResult;
 use super::obstacle::Obstacle;
 use super::{Reconciled, applied, changed_broker, report, resolve, uid, update_status};
-use crate::brokers::interface::{BrokerError, BrokerStorage};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::backoff::jittered;
 use crate::controller::dlq_identity::DlqIdentity;
 use crate::controller::vhost::VhostError;
 use crate::kubernetes::aws_role::external_id;
-use crate::resources::annotations::ACCEPT_BROKER;
-use crate::resources::{self, RetryPipeline, RetryPipelineStatus};
 
 /// The pause before an unfinished count continues.
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
@@ -115,7 +115,7 @@ async fn observe(
     let shares_dlq = polled.has_other_sources || (has_other_user && object.spec.has_external_dlq());
     let mut effective = update_status::effective(object, &pipeline, shares_dlq);
     let retention = polled.retention.and_then(|retention| retention.as_millis().try_into().ok());
-    effective.dead_letter.retention = retention.map(resources::Duration::from_millis);
+    effective.dead_letter.retention = retention.map(redrive_resources::Duration::from_millis);
     next.effective = Some(effective);
     next.broker_address_hash = Some(endpoint.address_hash());
     Ok(polled)

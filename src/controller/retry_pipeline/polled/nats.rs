@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use redrive_brokers::interface::{Broker, BrokerError, DeadLetterCollector};
+use redrive_resources::conditions::{PipelineCondition, PipelineReason};
+use redrive_resources::{RetryPipeline, RetryPipelineStatus};
 use redrive_topology::desired::QueuePurpose;
 
 use super::super::{applied, takeover, uid};
 use super::nats_status::{check_collector, check_losses, is_repair, to_blocker, to_drift, to_status};
 use super::result::{PollBlocker, PollResult, to_numbers, unchecked};
-use crate::brokers::interface::{Broker, BrokerError, DeadLetterCollector};
 use crate::controller::Context;
 use crate::kubernetes::collector_spec::to_collector_spec;
-use crate::resources::conditions::{PipelineCondition, PipelineReason};
-use crate::resources::{RetryPipeline, RetryPipelineStatus};
 
 const VERIFIED: &str = "the dead-letter queue and the collector's streams match the spec";
 

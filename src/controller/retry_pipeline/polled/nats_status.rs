@@ -1,17 +1,17 @@
 //! The conditions and counts of a pipeline with a collector. Pure.
 
+use redrive_brokers::interface::{CollectorCounts, StreamAction, StreamChange};
 use redrive_replay::count::Count;
+use redrive_resources::annotations::TAKE_OVER;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason};
+use redrive_resources::{Broker, CollectorStatus, DriftAction};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
 use super::super::state::DetectedDrift;
 use super::result::{PollBlocker, to_health, unchecked};
-use crate::brokers::interface::{CollectorCounts, StreamAction, StreamChange};
 use crate::controller::collector_tasks::CollectorTaskState;
-use crate::resources::annotations::TAKE_OVER;
-use crate::resources::conditions::{PipelineCondition, PipelineReason};
-use crate::resources::{Broker, CollectorStatus, DriftAction};
 
 /// The maximum number of sequences in a status.
 const MAX_SEQUENCES: usize = 10;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use redrive_resources::Broker;
+use redrive_resources::conditions::{PipelineCondition, PipelineReason};
 use redrive_topology::desired::QueuePurpose;
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
@@ -10,8 +12,6 @@ use redrive_topology::rights::UsedName;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::resources::Broker;
-use crate::resources::conditions::{PipelineCondition, PipelineReason};
 
 #[derive(Debug)]
 pub(super) struct PollResult {

@@ -1,18 +1,18 @@
 //! One poll of a pipeline's queues with leased reads. It reads their settings and counts, and never a message.
 
+use redrive_brokers::interface::{BrokerError, LeasedQueues};
+use redrive_dead_letter::sqs::format::function_name;
+use redrive_dead_letter::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use redrive_replay::sqs::checks::check_source;
-use redrive_replay::sqs::format::function_name;
-use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
+use redrive_resources::RetryPipelineSpec;
+use redrive_resources::conditions::PipelineReason;
 use redrive_topology::desired::QueuePurpose;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::rights::UsedName;
 
 use super::super::conditions::{ConditionUpdate, update};
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
-use crate::brokers::interface::{BrokerError, LeasedQueues};
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::resources::RetryPipelineSpec;
-use crate::resources::conditions::PipelineReason;
 
 const VERIFIED: &str = "the dead-letter queue exists, and is safe to read";
 
@@ -80,11 +80,11 @@ fn count(role: QueuePurpose, queue: &QueueSettings) -> QueueNumbers {
 mod tests {
     use std::time::Duration;
 
-    use redrive_replay::sqs::format::queue_settings::RedrivePolicy;
+    use redrive_dead_letter::sqs::format::queue_settings::RedrivePolicy;
+    use redrive_resources::RetryPipeline;
     use rstest::rstest;
 
     use super::*;
-    use crate::resources::RetryPipeline;
 
     #[rstest]
     #[case(Some(("bin", 5)), Some(2), "True Healthy")]

@@ -1,14 +1,15 @@
 //! The status of a pipeline without a topology.
 
+use redrive_resources::conditions::PipelineCondition::{
+    AtLeastOnce, CollectorHealthy, Drifted, Ready, Reconciling, Stalled, Suspended,
+};
+use redrive_resources::conditions::{PipelineReason, shortened};
+use redrive_resources::{Broker, RetryPipeline, RetryPipelineStatus};
+
 use super::super::conditions::{self, ConditionUpdate, update};
 use super::super::obstacle::Obstacle;
 use super::super::update_status::{set_conditions, set_depths};
 use super::result::{PollBlocker, PollResult, unchecked};
-use crate::resources::conditions::PipelineCondition::{
-    AtLeastOnce, CollectorHealthy, Drifted, Ready, Reconciling, Stalled, Suspended,
-};
-use crate::resources::conditions::{PipelineReason, shortened};
-use crate::resources::{Broker, RetryPipeline, RetryPipelineStatus};
 
 pub(super) fn record_poll(status: &mut RetryPipelineStatus, object: &RetryPipeline, polled: &PollResult) {
     let mut updates = match &polled.blocker {

@@ -5,6 +5,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use k8s_openapi::ByteString;
+use redrive_resources::conditions::PipelineCondition::{
+    CollectorHealthy, DeadLetterQueueHealthy, DeadLetterTopicHealthy,
+};
+use redrive_resources::conditions::{MAX_MESSAGE, PipelineCondition, ReplayReason, now};
+use redrive_resources::{
+    Cleanup, CleanupStage, Condition, Drift, DriftAction, DriftFinding, PendingPlan, ReplayRecord,
+    RetryPipeline, RetryPipelineStatus,
+};
 use redrive_topology::desired::{self, Desired, Generations};
 use redrive_topology::diff::client_contract;
 use redrive_topology::model::ObjectKey;
@@ -16,14 +24,6 @@ use super::super::prepared::PreparedPipeline;
 use super::super::state::PipelineState;
 use super::status_after;
 use crate::controller::broker_events::Detection;
-use crate::resources::conditions::PipelineCondition::{
-    CollectorHealthy, DeadLetterQueueHealthy, DeadLetterTopicHealthy,
-};
-use crate::resources::conditions::{MAX_MESSAGE, PipelineCondition, ReplayReason, now};
-use crate::resources::{
-    Cleanup, CleanupStage, Condition, Drift, DriftAction, DriftFinding, PendingPlan, ReplayRecord,
-    RetryPipeline, RetryPipelineStatus,
-};
 
 /// The maximum size of a status in JSON, without replays, in bytes.
 const MOST: usize = 72 << 10;
@@ -227,7 +227,7 @@ fn with_replays(mut status: RetryPipelineStatus) -> RetryPipelineStatus {
         spec_hash: long("h", 64),
         result: ReplayReason::CompletedWithFailures,
         finished: now(),
-        operation: Some(crate::resources::ReplayOperation::SetAside),
+        operation: Some(redrive_resources::ReplayOperation::SetAside),
         moved: i64::MAX,
         approved: true,
     };

@@ -1,9 +1,9 @@
+use redrive_resources::conditions::PipelineReason;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::kubernetes::rabbitmq_cluster::facts::tests::facts;
-use crate::resources::conditions::PipelineReason;
 
 const PLAIN: [(&str, u16); 3] = [("amqp", 5672), ("management", 15_672), ("prometheus", 15_692)];
 const SECURE: [(&str, u16); 3] = [("amqps", 5671), ("management-tls", 15_671), ("prometheus-tls", 15_691)];

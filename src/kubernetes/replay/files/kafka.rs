@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 
 use k8s_openapi::ByteString;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::kafka::KafkaOptions;
+use redrive_brokers::kafka::config::{KafkaEndpoint, SecretSource};
 use serde::{Deserialize, Serialize};
-
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::kafka::KafkaOptions;
-use crate::brokers::kafka::config::{KafkaEndpoint, SecretSource};
 
 /// A worker of an earlier version must not ignore an option.
 #[derive(Serialize, Deserialize)]

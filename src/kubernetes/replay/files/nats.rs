@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 
 use k8s_openapi::ByteString;
-
-use crate::brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::endpoint::BrokerEndpoint;
 
 #[cfg(feature = "nats")]
 pub(super) fn encode(secret: BTreeMap<String, Vec<u8>>) -> Vec<u8> {

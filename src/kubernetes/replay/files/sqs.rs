@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::error::Error;
 
 use k8s_openapi::ByteString;
+use redrive_brokers::endpoint::BrokerEndpoint;
+use redrive_brokers::sqs::credentials::CredentialSource;
+use redrive_brokers::sqs::endpoint::SqsEndpoint;
 use serde::{Deserialize, Serialize};
-
-use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::sqs::credentials::CredentialSource;
-use crate::brokers::sqs::endpoint::SqsEndpoint;
 
 /// It has no form for an endpoint URL, or for the worker's own rights.
 #[derive(Serialize, Deserialize)]

@@ -3,13 +3,13 @@
 use k8s_openapi::DeepMerge;
 use k8s_openapi::api::batch::v1::Job;
 use kube::ResourceExt;
+use redrive_brokers::audit_address::AuditAddress;
+use redrive_resources::DlqReplay;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::super::{INTERRUPTED, MEMORY, files};
 use super::pod_template::{CONTAINER, WorkerPodTemplate};
-use crate::brokers::audit_address::AuditAddress;
-use crate::resources::DlqReplay;
 
 /// The replay's namespace.
 pub(crate) const LABEL_NAMESPACE: &str = "redrive.dev/replay-namespace";
@@ -233,8 +233,9 @@ fn secret_projection(directory: &str, secret: &str, files: &[&str], optional: bo
 
 #[cfg(test)]
 mod tests {
+    use redrive_brokers::rabbitmq::Endpoint;
+
     use super::*;
-    use crate::brokers::rabbitmq::Endpoint;
 
     fn replay() -> DlqReplay {
         serde_json::from_value(json!({

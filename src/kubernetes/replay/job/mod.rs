@@ -18,17 +18,17 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt};
+use redrive_brokers::audit_address::AuditAddress;
+use redrive_brokers::endpoint::BrokerEndpoint;
 use redrive_replay::run::ReplayStage;
+use redrive_resources::DlqReplay;
 use serde_json::json;
 
 pub(crate) use self::manifest::{JobTemplate, LABEL_NAME, LABEL_NAMESPACE, name};
 use self::manifest::{PLAN_FILE, key_of, manifest};
 pub use self::pod_template::WorkerPodTemplate;
 use super::{WorkerInput, WorkerState, files};
-use crate::brokers::audit_address::AuditAddress;
-use crate::brokers::endpoint::BrokerEndpoint;
 use crate::kubernetes::refusal::describe;
-use crate::resources::DlqReplay;
 
 /// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";

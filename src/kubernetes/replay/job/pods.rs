@@ -7,12 +7,12 @@ use k8s_openapi::api::core::v1::{ContainerStateTerminated, Event, Pod};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{ListParams, Patch, PatchParams};
 use kube::{Api, ResourceExt};
+use redrive_resources::DlqReplay;
 use serde_json::json;
 
 use super::pod_template::CONTAINER;
 use super::{JobError, Jobs, WorkerState, call, is};
 use crate::kubernetes::replay::heartbeat::{MAX_SILENCE, silence};
-use crate::resources::DlqReplay;
 
 /// The time within which a pod usually starts.
 const START: Duration = Duration::from_secs(5);

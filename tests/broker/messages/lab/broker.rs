@@ -1,8 +1,8 @@
 //! The brokers under test, named by the environment.
 
-use redrive::brokers::address_guard::AddressGuard;
-use redrive::brokers::rabbitmq::connection::EndpointParts;
-use redrive::brokers::rabbitmq::{Endpoint, Management};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::rabbitmq::connection::EndpointParts;
+use redrive_brokers::rabbitmq::{Endpoint, Management};
 use reqwest::{Method, Url};
 
 /// A broker that the tests may do anything to, in vhosts of their own.

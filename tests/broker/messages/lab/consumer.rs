@@ -12,7 +12,7 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection, Event};
-use redrive::brokers::rabbitmq::amqp;
+use redrive_brokers::rabbitmq::amqp;
 use tokio::time::timeout;
 
 use super::{Background, Broker, Lab, PATIENCE, eventually_within};

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use redrive::brokers::interface::BrokerError;
-use redrive::brokers::rabbitmq::moving::move_all;
-use redrive::brokers::rabbitmq::{Endpoint, Management, amqp};
+use redrive_brokers::interface::BrokerError;
+use redrive_brokers::rabbitmq::moving::move_all;
+use redrive_brokers::rabbitmq::{Endpoint, Management, amqp};
+use redrive_topology::change_list::{Move, Step};
 use redrive_topology::diff::{ComparisonInput, Diff, diff};
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::Destination;
 use redrive_topology::names::OWNER_EXCHANGE;
 use redrive_topology::observed::{BrokerFacts, Observed};
 use redrive_topology::ownership::Inventory;
-use redrive_topology::plan::{Move, Step};
 use redrive_topology::validate::Pipeline;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -86,12 +86,12 @@ impl Operator {
     pub(crate) async fn round(&mut self, most: usize) -> Result<Round, BrokerError> {
         let found = self.look().await?;
         let mut round = Round {
-            blocked: found.plan.blocked.iter().map(ToString::to_string).collect(),
-            draining: found.plan.draining.clone(),
+            blocked: found.change_list.blocked.iter().map(ToString::to_string).collect(),
+            draining: found.change_list.draining.clone(),
             missing: found.missing.iter().map(ToString::to_string).collect(),
             ..Round::default()
         };
-        let (now, later) = found.plan.steps.split_at(most.min(found.plan.steps.len()));
+        let (now, later) = found.change_list.steps.split_at(most.min(found.change_list.steps.len()));
         round.left = later.iter().map(|planned| planned.step.to_string()).collect();
         for planned in now {
             self.apply(&planned.step).await?;
@@ -103,7 +103,7 @@ impl Operator {
         if round.left.is_empty() {
             self.inventory = found.inventory;
         }
-        for moved in &found.plan.moves {
+        for moved in &found.change_list.moves {
             self.move_messages(moved).await;
         }
         Ok(round)
@@ -112,13 +112,13 @@ impl Operator {
     /// Replaces the pipeline, and approves the pending plan that it needs.
     pub(crate) async fn allow(&mut self, pipeline: Pipeline) -> Result<(), BrokerError> {
         self.pipeline = pipeline;
-        self.consent = self.look().await?.plan.pending.map(|pending| pending.hash);
+        self.consent = self.look().await?.change_list.pending.map(|pending| pending.hash);
         Ok(())
     }
 
     /// Returns the planned steps without applying them, and records their objects in the inventory as intended.
-    pub(crate) async fn plan(&mut self) -> Result<Vec<Step>, BrokerError> {
-        Ok(self.look().await?.plan.steps.into_iter().map(|planned| planned.step).collect())
+    pub(crate) async fn change_list(&mut self) -> Result<Vec<Step>, BrokerError> {
+        Ok(self.look().await?.change_list.steps.into_iter().map(|planned| planned.step).collect())
     }
 
     /// Ignores errors, because a later round repeats the move.
@@ -146,11 +146,11 @@ impl Operator {
             existing_pipelines: None,
             applied: None,
         });
-        let deleted = found.plan.steps.iter().filter_map(|planned| match &planned.step {
+        let deleted = found.change_list.steps.iter().filter_map(|planned| match &planned.step {
             Step::DeleteQueue(name) => Some(name),
             _ => None,
         });
-        self.emptied = found.plan.draining.iter().chain(deleted).cloned().collect();
+        self.emptied = found.change_list.draining.iter().chain(deleted).cloned().collect();
         self.inventory = found.intended(&self.inventory);
         Ok(found)
     }

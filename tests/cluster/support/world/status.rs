@@ -1,6 +1,6 @@
 //! Accessors for a pipeline's status, in the forms that tests compare.
 
-use redrive::resources::{InventoryEntry, RetryPipeline};
+use redrive_resources::{InventoryEntry, RetryPipeline};
 use serde_json::Value;
 
 /// A condition as JSON; null where it is not set.

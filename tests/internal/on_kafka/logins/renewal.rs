@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+use redrive_brokers::address_guard::AddressGuard;
+use redrive_brokers::kafka::client::KafkaClient;
 use redrive_testkit::kafka::{Kafka, Listener};
 use serde_json::json;
 use tokio::net::{TcpListener, TcpStream};
@@ -14,8 +16,6 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::{Detour, endpoint};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::kafka::client::KafkaClient;
 
 /// The first token is short-lived, and its user has no rights. The first renewal fails.
 fn issue_token(request: u32) -> Result<String, StatusCode> {

@@ -4,14 +4,15 @@ use jiff::Timestamp;
 use lapin::options::BasicPublishOptions;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
-use redrive_replay::dead_letter::rewrite::Wire;
-use redrive_replay::message::Message;
+use redrive_brokers::rabbitmq::convert;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::rewrite::Wire;
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, Criteria};
-use redrive_replay::settings::{FailureHandling, ReplayTarget, Rewriting};
+use redrive_replay::settings::ReplayTarget;
 
 use super::lab::{REQUEST, Start, Worker};
-use crate::brokers::rabbitmq::convert;
 use crate::internal_tests::rabbitmq::replay_queues::{WORK, deliveries};
 use crate::internal_tests::rabbitmq::support::Vhost;
 

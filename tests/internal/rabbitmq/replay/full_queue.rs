@@ -1,12 +1,12 @@
 //! Replays from a queue that drops its oldest messages.
 
+use redrive_resources::conditions::ReplayReason;
 use redrive_topology::model::ApplyTo;
 use serde_json::json;
 
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, RabbitMqFixture, TestReplay, orders};
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 use crate::internal_tests::rabbitmq::support::Version;
-use crate::resources::conditions::ReplayReason;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replay_does_not_start_if_its_queue_has_filled_up_since_the_plan() {

@@ -10,12 +10,15 @@ use futures::StreamExt;
 use futures::future::BoxFuture;
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
-use redrive_replay::dead_letter::rewrite::header;
+use redrive_brokers::interface::{BrokerError, ScanError, Transfer};
+use redrive_brokers::rabbitmq::amqp;
+use redrive_dead_letter::message::{HeaderValue, Message, Outgoing};
+use redrive_dead_letter::rewrite::header;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use redrive_replay::engine::{EngineOptions, ReadExtent};
 use redrive_replay::evidence::Evidence;
 use redrive_replay::exits::ExitKind;
-use redrive_replay::message::{HeaderValue, Message, Outgoing};
 use redrive_replay::plan::messages::{PlanChecklist, PlannedMessages};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::policy::PartFacts;
@@ -26,22 +29,19 @@ use redrive_replay::settings::setting_names::SettingNames;
 use redrive_replay::settings::{
     KeptReason, Limits, MessageDecision, ReplayControls, ReplayTarget, RunCanary, RunFence, RunGuard, RunPace,
 };
-use redrive_replay::words::BrokerWords;
+use redrive_worker::clock;
+use redrive_worker::transfer::{
+    AuditedFields, JournalError, MovedMessage, ReturnTracker, RunSteering, RunTransfer, SharedChecklist,
+    TransferJournal, TransferPart, drive,
+};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::report::RunReport;
-use crate::brokers::interface::{BrokerError, ScanError, Transfer};
-use crate::brokers::rabbitmq::amqp;
+use super::report::{ReportingHost, RunReport};
 use crate::internal_tests::rabbitmq::client::{broker, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK};
 use crate::internal_tests::rabbitmq::support::{PATIENCE, Version, Vhost, eventually, guard};
-use crate::replay_worker::clock;
-use crate::replay_worker::transfer::{
-    AuditedFields, JournalError, MovedMessage, ReturnTracker, RunSteering, RunTransfer, SharedChecklist,
-    TransferJournal, TransferPart, drive,
-};
 
 /// The replay's name in the header `header::REQUEST`.
 pub(crate) const REQUEST: &str = "shop/run";
@@ -284,7 +284,7 @@ impl Start {
             audited: Some(AuditedFields::default()),
             journal: Some(&self.memory),
         };
-        let driven = drive(run, transfer, &reports, steering).await;
+        let driven = drive(run, transfer, &ReportingHost(reports), steering).await;
         match (driven.parts[0].end(), driven.failure) {
             (Some(end @ RunEnd::Finished(_)), _) => Ok(end.clone()),
             (_, Some(ScanError::Broker(error))) => Err(error),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use redrive_brokers::interface::BrokerError;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_topology::model::QueueType;
 use redrive_topology::names::replay_lock;
@@ -10,7 +11,6 @@ use rstest::rstest;
 use serde_json::Value;
 
 use super::lab::{Pick, Setting, Start, consumer_timeouts, nothing_held};
-use crate::brokers::interface::BrokerError;
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, encode, eventually, in_vhost};

@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
+use redrive_brokers::interface::Capabilities;
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::settings::ReplayTarget;
 use redrive_topology::model::QueueType;
+use redrive_worker::plan::make_plan;
 use rstest::rstest;
 use tokio_util::sync::CancellationToken;
 
 use super::asked::{numbered, put};
 use super::lab::{Pick, Start, nothing_held};
-use crate::brokers::interface::Capabilities;
 use crate::internal_tests::rabbitmq::client::{open, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{PATIENCE, eventually, in_vhost};
-use crate::replay_worker::plan::make_plan;
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]

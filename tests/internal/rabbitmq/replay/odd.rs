@@ -2,8 +2,8 @@
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray};
+use redrive_dead_letter::message::{HeaderValue, Message};
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::message::{HeaderValue, Message};
 use redrive_replay::settings::ReplayTarget;
 use redrive_topology::model::QueueType;
 use rstest::rstest;

@@ -1,15 +1,14 @@
 //! The host of a run that observes only its queue and its target.
 
 use futures::future::BoxFuture;
+use redrive_brokers::interface::ScanError;
 use redrive_replay::count::Count;
 use redrive_replay::engine::outcome::Counts;
 use redrive_replay::run::{PartActivity, ReturnQuery, Run, RunEvent, RunObservation};
 use redrive_replay::settings::RunFence;
+use redrive_worker::transfer::{RunHost, SurveyFindings};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-
-use crate::brokers::interface::ScanError;
-use crate::replay_worker::transfer::{RunHost, SurveyFindings};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RunReport {
@@ -33,10 +32,12 @@ impl RunReport {
     }
 }
 
-impl RunHost for watch::Sender<RunReport> {
+pub(crate) struct ReportingHost(pub(crate) watch::Sender<RunReport>);
+
+impl RunHost for ReportingHost {
     fn report(&self, run: &Run) {
         let activity = run.parts()[0].state().activity.clone();
-        self.send_replace(RunReport { activity, fence: run.fence(), counts: run.counts().clone() });
+        self.0.send_replace(RunReport { activity, fence: run.fence(), counts: run.counts().clone() });
     }
 
     fn observe(

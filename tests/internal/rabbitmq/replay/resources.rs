@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use lapin::BasicProperties;
+use redrive_brokers::rabbitmq::moving::move_all;
 use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_topology::change_list::Move;
 use redrive_topology::model::QueueType;
-use redrive_topology::plan::Move;
 
 use super::lab::Start;
-use crate::brokers::rabbitmq::moving::move_all;
 use crate::internal_tests::rabbitmq::replay_plan::reading::examine;
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, queues};
 use crate::internal_tests::rabbitmq::support::{Version, Vhost, guard, in_vhost};

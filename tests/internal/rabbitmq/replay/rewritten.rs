@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, BasicRejectOptions, ConfirmSelectOptions};
 use lapin::types::FieldTable;
-use redrive_replay::dead_letter::origin;
-use redrive_replay::dead_letter::rewrite::header;
+use redrive_brokers::rabbitmq::{amqp, convert};
+use redrive_dead_letter::message::death::deaths;
+use redrive_dead_letter::message::{HeaderValue, Message, Properties};
+use redrive_dead_letter::origin;
+use redrive_dead_letter::rewrite::header;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::exits::ExitKind;
-use redrive_replay::message::death::deaths;
-use redrive_replay::message::{HeaderValue, Message, Properties};
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::settings::{MessageDecision, RunFence};
 use redrive_topology::model::QueueType;
@@ -19,7 +20,6 @@ use serde_json::json;
 
 use super::asked::{Asked, every_type, numbered, put, take_all};
 use super::lab::{Start, nothing_held};
-use crate::brokers::rabbitmq::{amqp, convert};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, encode, guard, in_vhost, throughout};
@@ -104,7 +104,7 @@ async fn every_property_and_header_type_survives_a_replay(#[values(V43, V40)] ve
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
 async fn replayed_dead_letter_equals_the_original_plus_origin_headers(#[values(V43, V40)] version: Version) {
-    use redrive_replay::dead_letter::origin::header::{EXCHANGE, KEYS, QUEUE, REASON, TIME};
+    use redrive_dead_letter::origin::header::{EXCHANGE, KEYS, QUEUE, REASON, TIME};
     in_vhost(version, "replay-died", async |vhost| {
         dying(&vhost).await;
         vhost.queue("fresh", QueueType::Quorum, []).await;

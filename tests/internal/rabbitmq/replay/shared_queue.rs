@@ -1,17 +1,17 @@
 //! A replay without a cluster of a DLQ that twenty work queues share.
 
 use lapin::options::BasicPublishOptions;
-use redrive_replay::message::death;
+use redrive_brokers::rabbitmq::convert;
+use redrive_dead_letter::message::death;
+use redrive_resources::conditions::ReplayReason;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::brokers::rabbitmq::convert;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, RabbitMqFixture, TestDirectReplay, numbers_of, order, wait_until,
 };
 use crate::internal_tests::rabbitmq::support::Version;
-use crate::resources::conditions::ReplayReason;
 
 const WORK_QUEUES: u32 = 20;
 

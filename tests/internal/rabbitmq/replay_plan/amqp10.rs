@@ -2,14 +2,14 @@
 
 use std::process::{Command, Stdio};
 
+use redrive_brokers::interface::{BrokerError, ScanError};
+use redrive_brokers::rabbitmq::moving::move_all;
 use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_topology::change_list::Move;
 use redrive_topology::model::QueueType;
-use redrive_topology::plan::Move;
 use rstest::rstest;
 
 use super::reading::examine;
-use crate::brokers::interface::{BrokerError, ScanError};
-use crate::brokers::rabbitmq::moving::move_all;
 use crate::internal_tests::rabbitmq::readable_queue::readable;
 use crate::internal_tests::rabbitmq::replay::lab::Start;
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, queues};

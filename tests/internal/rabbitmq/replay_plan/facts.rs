@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
-use redrive_replay::dead_letter::failure::Failure;
-use redrive_replay::dead_letter::failure::FailureContext;
+use redrive_brokers::rabbitmq::replay::preflight::{PreflightReader, TouchedObjects};
+use redrive_dead_letter::failure::{Failure, FailureContext};
 use redrive_replay::exits::{MessageSize, OutgoingMessages};
 use redrive_replay::plan::facts::{PreflightFacts, QueueKind};
 use redrive_replay::settings::{ReplayTarget, RunCanary, RunGuard};
@@ -16,7 +16,6 @@ use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 
 use super::reading::examine;
-use crate::brokers::rabbitmq::replay::preflight::{PreflightReader, TouchedObjects};
 use crate::internal_tests::rabbitmq::client::{open, run_settings};
 use crate::internal_tests::rabbitmq::readable_queue::{fill, readable};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
@@ -38,9 +37,9 @@ pub(crate) fn guard_settings() -> RunGuard {
 pub(crate) async fn observe(v: &Vhost, from: &str, target: &ReplayTarget) -> PreflightFacts {
     let endpoint = v.version.endpoint();
     let broker = v.management.overview().await.unwrap().facts;
-    let guard = crate::brokers::address_guard::AddressGuard::new(true, []);
+    let guard = redrive_brokers::address_guard::AddressGuard::new(true, []);
     let connection =
-        crate::brokers::rabbitmq::ReadingConnection::open(&endpoint, &guard, &v.name, "test").await.unwrap();
+        redrive_brokers::rabbitmq::ReadingConnection::open(&endpoint, &guard, &v.name, "test").await.unwrap();
     let look = PreflightReader {
         management: &v.management,
         connection: &connection,

@@ -5,16 +5,16 @@ use std::time::Duration;
 use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, BasicQosOptions};
 use lapin::types::FieldTable;
-use redrive_replay::message::Message;
-use redrive_replay::message::id::replay_id;
+use redrive_brokers::interface::ScanError;
+use redrive_brokers::rabbitmq::replay::queue_read::QueueRead;
+use redrive_brokers::rabbitmq::{amqp, convert};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::id::replay_id;
 use redrive_replay::settings::ReplayTarget;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::facts::observe;
-use crate::brokers::interface::ScanError;
-use crate::brokers::rabbitmq::replay::queue_read::QueueRead;
-use crate::brokers::rabbitmq::{amqp, convert};
 use crate::internal_tests::rabbitmq::readable_queue::{body, fill, properties, readable};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
@@ -31,7 +31,7 @@ pub(crate) async fn examine(
     let endpoint = v.version.endpoint();
     let facts = observe(v, queue, &ReplayTarget::Discard).await;
     let hold = facts.takes_timeout().then_some(Duration::from_secs(3_600));
-    let connection = crate::brokers::rabbitmq::ReadingConnection::open(&endpoint, &guard(), &v.name, "plan")
+    let connection = redrive_brokers::rabbitmq::ReadingConnection::open(&endpoint, &guard(), &v.name, "plan")
         .await
         .unwrap();
     let (connection, vhost, stop) = (&connection, &v.name, &Default::default());

@@ -3,14 +3,14 @@
 use jiff::Timestamp;
 use lapin::options::BasicPublishOptions;
 use lapin::{BasicProperties, Confirmation};
-use redrive_replay::dead_letter::origin;
-use redrive_replay::dead_letter::rewrite::{PublishAddress, Purpose, STRIPPED, Wire, header, rewrite};
-use redrive_replay::message::{Message, Outgoing, Properties, death};
-use redrive_replay::settings::{FailureHandling, Rewriting};
+use redrive_brokers::rabbitmq::convert;
+use redrive_dead_letter::message::{Message, Outgoing, Properties, death};
+use redrive_dead_letter::origin;
+use redrive_dead_letter::rewrite::{PublishAddress, Purpose, STRIPPED, Wire, header, rewrite};
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 
-use crate::brokers::rabbitmq::convert;
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
 

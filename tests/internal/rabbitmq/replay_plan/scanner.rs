@@ -3,13 +3,13 @@
 use lapin::BasicProperties;
 use lapin::options::{BasicPublishOptions, BasicRejectOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use redrive_replay::message::Message;
+use redrive_brokers::interface::{MessageVisitor, ScanError};
+use redrive_dead_letter::message::Message;
 use redrive_replay::settings::ReplayTarget;
 use redrive_topology::model::QueueType;
 use rstest::rstest;
 use tokio_util::sync::CancellationToken;
 
-use crate::brokers::interface::{MessageVisitor, ScanError};
 use crate::internal_tests::rabbitmq::client::{open, run_settings};
 use crate::internal_tests::rabbitmq::readable_queue::{fill, readable};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};

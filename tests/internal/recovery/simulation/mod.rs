@@ -16,14 +16,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::join_all;
-use redrive_replay::time::to_epoch_millis;
+use redrive_dead_letter::time::to_epoch_millis;
+use redrive_worker::clock;
 
 use self::dependency::Dependency;
 use self::operator::Operator;
 use self::outcome::Outcome;
 use self::scenario::Scenario;
 use self::service::Service;
-use crate::replay_worker::clock;
 
 fn seeds() -> std::ops::Range<u64> {
     0..std::env::var("REDRIVE_SEEDS").map_or(1, |count| count.parse().unwrap())
@@ -44,7 +44,7 @@ impl Scenario {
         let log =
             tracing_subscriber::fmt().without_time().with_test_writer().with_ansi(false).with_target(false);
         let _log = tracing::subscriber::set_default(
-            log.with_env_filter("redrive::replay_worker::run::rounds=info").finish(),
+            log.with_env_filter("redrive_worker::run::rounds=info").finish(),
         );
         let runtime =
             tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();

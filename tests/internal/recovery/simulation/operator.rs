@@ -6,22 +6,22 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_brokers::interface::{Broker, OpenOptions};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_resources::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline, Time};
+use redrive_worker::clock;
 use serde_json::{from_value, json};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::scenario::{DLQ, Event, WORK_QUEUE};
 use super::service::Service;
-use crate::brokers::interface::{Broker, OpenOptions};
 use crate::controller::consumer_verdicts::LastConsumerCheck;
 use crate::controller::recovery::count::count;
 use crate::controller::recovery::decision::RecoveryStep;
 use crate::controller::recovery::sampling::PipelineSampler;
 use crate::controller::recovery::state::PipelineRecovery;
 use crate::internal_tests::harness::{TestReplay, to_spec};
-use crate::replay_worker::clock;
-use crate::resources::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline, Time};
 
 /// The time for a plan and the start of a Job.
 const START_TIME: Duration = Duration::from_secs(3);

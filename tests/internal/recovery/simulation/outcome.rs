@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use redrive_resources::{BreakerState, RecoveryStatus};
+
 use super::operator::OperatorLog;
 use super::service::LedgerEntry;
-use crate::resources::{BreakerState, RecoveryStatus};
 
 #[derive(Default)]
 pub(super) struct Outcome {

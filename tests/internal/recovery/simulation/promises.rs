@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use redrive_resources::RecoveryState;
 use rstest::rstest;
 
 use super::operator::OperatorLog;
@@ -11,7 +12,6 @@ use super::scenario::Framework::{self, *};
 use super::scenario::{BREAKER, Capacity, Consumer, DAY, HOUR, MINUTE, PLAIN, SMALL, Scenario};
 use super::seeds;
 use super::service::{Service, number_of};
-use crate::resources::RecoveryState;
 
 /// No message is lost, repeats are bounded, and each status explains itself.
 pub(super) fn check_every_run(service: &Service, log: &OperatorLog) {

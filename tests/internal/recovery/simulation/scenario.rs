@@ -2,9 +2,8 @@
 
 use std::ops::Range;
 
+use redrive_resources::RetryPipeline;
 use serde_json::{Value, json};
-
-use crate::resources::RetryPipeline;
 
 pub(super) const MINUTE: u64 = 60;
 pub(super) const HOUR: u64 = 60 * MINUTE;

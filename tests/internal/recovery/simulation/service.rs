@@ -5,16 +5,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use redrive_replay::message::{HeaderValue, Message, Outgoing};
-use redrive_replay::time::{millis, to_epoch_seconds};
+use redrive_brokers::interface::BrokerError;
+use redrive_dead_letter::message::{HeaderValue, Message, Outgoing};
+use redrive_dead_letter::time::{millis, to_epoch_seconds};
+use redrive_worker::clock;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, interval, sleep};
 
 use super::dependency::Dependency;
 use super::scenario::{Consumer, DLQ, Framework, HOUR, Scenario, WORK_QUEUE, retry_queue};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::memory::{HeldMessage, MemoryBroker, MemoryConsumer};
-use crate::replay_worker::clock;
+use crate::internal_tests::memory_broker::{HeldMessage, MemoryBroker, MemoryConsumer};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct LedgerEntry {

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use redrive_replay::message::Message;
+use redrive_dead_letter::message::Message;
 use tokio::sync::{Notify, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::scenario::{Disturbance, Evidence, OtherMessages, Scenario, TargetLimit, choose};
-use crate::brokers::memory::{HeldMessage, MemoryBroker, MemoryConsumer};
 use crate::internal_tests::harness::{DLQ, WORK_QUEUE, number_of, order};
+use crate::internal_tests::memory_broker::{HeldMessage, MemoryBroker, MemoryConsumer};
 
 const DELAY_QUEUE: &str = "orders-later";
 const DELAY: Duration = Duration::from_secs(30);

@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use redrive_replay::kafka::record::{NewRecord, Record, RecordHeader};
-use redrive_replay::message::Message;
+use redrive_dead_letter::kafka::record::{NewRecord, Record, RecordHeader};
+use redrive_dead_letter::message::Message;
 use redrive_replay::selection::schedule::RecoverySchedule;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{ProgressOutcome, StayReason};
 use rstest::rstest;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::scenario::{Mode, choose};
-use crate::brokers::memory::MemoryBroker;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, MemoryFixture, TestReplay, WORK_QUEUE};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{ProgressOutcome, StayReason};
+use crate::internal_tests::memory_broker::MemoryBroker;
 
 const KEYS: u32 = 12;
 const VERSIONS: u32 = 3;

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use redrive_replay::cause::Cause;
+use redrive_dead_letter::cause::Cause;
 use redrive_replay::settings::thresholds::STATISTICS_INTERVAL;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{CauseResult, ReplayProgress};
 use rstest::rstest;
 
 use super::application::ERROR_TYPE;
 use super::replay::SimulatedReplay;
 use super::scenario::{Disturbance, Evidence, Failures, Mode, OtherMessages, Scenario, TargetLimit};
 use crate::internal_tests::harness::WORK_QUEUE;
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{CauseResult, ReplayProgress};
 
 const SAMPLE: i64 = 50;
 

@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use redrive_replay::message::{Message, Outgoing};
+use redrive_dead_letter::message::{Message, Outgoing};
 use redrive_replay::selection::schedule::RecoverySchedule;
+use redrive_resources::{ProgressOutcome, ReplayProgress};
 use redrive_topology::finding::Severity;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::application::{Application, ConsumerRecord, WARM_UP};
 use super::scenario::{Disturbance, Mode, Scenario};
-use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, MemoryFixture, TestDirectReplay, TestReplay, WORK_QUEUE, order,
 };
-use crate::resources::{ProgressOutcome, ReplayProgress};
+use crate::internal_tests::memory_broker::ConsumerVerdict;
 
 const OTHER_WORK_QUEUE: &str = "invoices";
 /// The step of the worker's storage at which it is killed. Some messages have moved by then.

@@ -144,7 +144,10 @@ impl Scenario {
     }
 
     fn draw(seed: u64, mode: Mode, failures: Failures) -> Self {
-        use {Disturbance as D, Evidence as E, OtherMessages as O, TargetLimit as L};
+        use Disturbance as D;
+        use Evidence as E;
+        use OtherMessages as O;
+        use TargetLimit as L;
         let evidence = [
             E::Prompt,
             E::Statistics(5),

@@ -5,7 +5,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use krafka::__private::protocol::{self, AbortedTransaction, RecordBatch, RecordBatchHeader};
 use krafka::{ProtocolErrorKind, TimestampType};
-use redrive_replay::kafka::record::{Record, RecordHeader};
+use redrive_dead_letter::kafka::record::{Record, RecordHeader};
 
 const MAX_DECOMPRESSED_BYTES: usize = 64 * 1024 * 1024;
 /// Several readers can be open at once, so the rest of a larger batch is decoded again later.

@@ -16,9 +16,9 @@ use super::iam::IamProvider;
 use super::quota::FetchQuota;
 use super::token;
 use super::tunnel::{ConnectFailures, GuardedTunnel};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::config::{KafkaEndpoint, PasswordMechanism, Sasl, TlsSettings};
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
+use crate::kafka::config::{KafkaEndpoint, PasswordMechanism, Sasl, TlsSettings};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 /// Longer than a cluster with default settings needs to replace a dead leader.
@@ -39,7 +39,7 @@ pub(super) enum ConnectionUse {
 
 /// One cluster, as one user reaches it. It connects at the first call, and clones share the connections.
 #[derive(Clone)]
-pub(crate) struct KafkaClient(Arc<KafkaClientState>);
+pub struct KafkaClient(Arc<KafkaClientState>);
 
 struct KafkaClientState {
     endpoint: KafkaEndpoint,
@@ -73,7 +73,7 @@ impl fmt::Debug for KafkaClient {
 }
 
 impl KafkaClient {
-    pub(crate) fn new(endpoint: KafkaEndpoint, guard: AddressGuard) -> Self {
+    pub fn new(endpoint: KafkaEndpoint, guard: AddressGuard) -> Self {
         let failures = ConnectFailures::default();
         Self(Arc::new(KafkaClientState {
             endpoint,
@@ -85,11 +85,11 @@ impl KafkaClient {
         }))
     }
 
-    pub(crate) fn endpoint(&self) -> &KafkaEndpoint {
+    pub fn endpoint(&self) -> &KafkaEndpoint {
         &self.0.endpoint
     }
 
-    pub(crate) fn guard(&self) -> &AddressGuard {
+    pub fn guard(&self) -> &AddressGuard {
         &self.0.guard
     }
 

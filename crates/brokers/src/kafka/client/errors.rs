@@ -9,15 +9,15 @@ use krafka::error::ErrorCode;
 use krafka::{KrafkaError, ProtocolErrorKind};
 use rustls::CertificateError;
 
-use crate::brokers::interface::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
-use crate::brokers::kafka::config::{KafkaEndpoint, Sasl};
-use crate::brokers::rabbitmq::tls;
+use crate::interface::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
+use crate::kafka::config::{KafkaEndpoint, Sasl};
+use crate::rabbitmq::tls;
 
 const MAX_REASON_LENGTH: usize = 500;
 
 /// An operation of Kafka's ACLs, with its code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Operation {
+pub enum Operation {
     Read = 3,
     Write = 4,
     Create = 5,
@@ -249,7 +249,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::brokers::kafka::config::ClientConfig;
+    use crate::kafka::config::ClientConfig;
 
     const IAM: &str = "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM";
 

@@ -21,7 +21,7 @@ use super::errors::{KafkaCall, Operation, check_code, unsupported_request};
 use super::metadata::{Topic, describe};
 use super::offsets::OffsetAt;
 use super::quota::{FetchQuota, MAX_QUOTA_WAIT};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The broker exceeds it for a single larger batch.
 const FETCH_BYTES: i32 = 512 * 1024;

@@ -16,31 +16,31 @@ use super::connection::{KafkaClient, admin};
 use super::errors::{KafkaCall, Operation, incomplete_response};
 use super::metadata::Topic;
 use super::offsets::Offsets;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct GroupList {
-    pub(crate) names: Vec<String>,
-    pub(crate) share_groups: Vec<String>,
+pub struct GroupList {
+    pub names: Vec<String>,
+    pub share_groups: Vec<String>,
     /// Without Describe on the cluster, the brokers omit other groups and report no error.
-    pub(crate) is_complete: bool,
+    pub is_complete: bool,
     /// Those of `names` that have no members.
-    pub(crate) empty: BTreeSet<String>,
+    pub empty: BTreeSet<String>,
     /// Whether a broker has not answered.
-    pub(crate) lacks_broker: bool,
+    pub lacks_broker: bool,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Group {
-    pub(crate) members: usize,
+pub struct Group {
+    pub members: usize,
     /// A hash of the members' ids and the group's epoch. `None` during a rebalance.
-    pub(crate) stable_members: Option<u64>,
+    pub stable_members: Option<u64>,
     /// The subscriptions and assignments of the members.
-    pub(crate) topics: BTreeSet<String>,
+    pub topics: BTreeSet<String>,
 }
 
 impl KafkaClient {
-    pub(crate) async fn list_groups(&self) -> Result<GroupList, BrokerError> {
+    pub async fn list_groups(&self) -> Result<GroupList, BrokerError> {
         self.call(KafkaCall::DescribeCluster, |kafka| async move {
             let admin = admin(&kafka);
             let options = DescribeClusterOptions::default().include_authorized_operations(true);
@@ -77,7 +77,7 @@ impl KafkaClient {
     }
 
     /// Omits partitions without a commit.
-    pub(crate) async fn committed_offsets(&self, group: &str, topic: &Topic) -> Result<Offsets, BrokerError> {
+    pub async fn committed_offsets(&self, group: &str, topic: &Topic) -> Result<Offsets, BrokerError> {
         let partitions =
             (0..topic.partitions).map(|partition| TopicPartition::new(&topic.name, partition)).collect();
         let options = ListConsumerGroupOffsetsOptions::default().partitions(partitions);
@@ -135,7 +135,7 @@ impl KafkaClient {
     }
 
     /// A group that does not exist has no members.
-    pub(crate) async fn describe_group(&self, group: &str) -> Result<Group, BrokerError> {
+    pub async fn describe_group(&self, group: &str) -> Result<Group, BrokerError> {
         self.call(KafkaCall::DescribeGroup(group), |kafka| async move {
             let options = DescribeConsumerGroupsOptions::default();
             let mut results = admin(&kafka).describe_consumer_groups([group.to_owned()], options).await?;

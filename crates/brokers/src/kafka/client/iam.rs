@@ -5,10 +5,10 @@ use std::sync::Arc;
 use krafka::KrafkaError;
 use krafka::auth::{AwsMskIamCredentials, CredentialProvider};
 
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::config::{IamIdentity, IamLogin};
-use crate::brokers::sqs::client::SqsClient;
-use crate::brokers::sqs::endpoint::SqsEndpoint;
+use crate::interface::BrokerError;
+use crate::kafka::config::{IamIdentity, IamLogin};
+use crate::sqs::client::SqsClient;
+use crate::sqs::endpoint::SqsEndpoint;
 
 /// Clones share their credentials.
 #[derive(Clone)]

@@ -17,7 +17,7 @@ use krafka::{Kafka, KrafkaError};
 
 use super::connection::{KafkaClient, with_retries};
 use super::errors::{KafkaCall, Operation, check_code, incomplete_response, unsupported_request};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// Older versions of the request create missing topics.
 const MIN_VERSION: i16 = 4;
@@ -27,11 +27,11 @@ const OPERATIONS_VERSION: i16 = 8;
 
 /// A topic at the time of its description.
 #[derive(Clone, Debug)]
-pub(crate) struct Topic {
-    pub(crate) name: String,
+pub struct Topic {
+    pub name: String,
     /// As Kafka's tools print it; `None` if the broker has no topic ids.
-    pub(crate) id: Option<String>,
-    pub(crate) partitions: i32,
+    pub id: Option<String>,
+    pub partitions: i32,
     /// The fewest of any partition. One that is being moved has more.
     pub(super) replicas: u16,
     /// The fewest of any partition.
@@ -42,7 +42,7 @@ pub(crate) struct Topic {
 
 impl Topic {
     /// `None` if the broker does not report it.
-    pub(crate) fn allows(&self, operation: Operation) -> Option<bool> {
+    pub fn allows(&self, operation: Operation) -> Option<bool> {
         self.operations.map(|operations| operation.is_in(operations))
     }
 }
@@ -75,12 +75,12 @@ impl KafkaClient {
         .await
     }
 
-    pub(crate) async fn cluster_id(&self) -> Result<Option<String>, BrokerError> {
+    pub async fn cluster_id(&self) -> Result<Option<String>, BrokerError> {
         Ok(self.metadata(&MetadataRequest::for_topics(Vec::new())).await?.cluster_id)
     }
 
     /// The topics that the user may describe, sorted, without Kafka's internal ones.
-    pub(crate) async fn list_topics(&self) -> Result<Vec<String>, BrokerError> {
+    pub async fn list_topics(&self) -> Result<Vec<String>, BrokerError> {
         let topics = self.metadata(&MetadataRequest::all_topics()).await?.topics;
         let mut names: Vec<_> =
             topics.into_iter().filter(|topic| !topic.is_internal).filter_map(|topic| topic.name).collect();
@@ -90,7 +90,7 @@ impl KafkaClient {
 
     /// # Errors
     /// [`BrokerError::NotFound`] for a missing topic. Without an ACL it is [`BrokerError::Forbidden`] even then.
-    pub(crate) async fn describe_topic(&self, topic: &str) -> Result<Topic, BrokerError> {
+    pub async fn describe_topic(&self, topic: &str) -> Result<Topic, BrokerError> {
         self.call(KafkaCall::Topic(Operation::Describe, topic), |kafka| async move {
             describe(&kafka, topic).await
         })

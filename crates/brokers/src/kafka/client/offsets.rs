@@ -10,11 +10,11 @@ use krafka::admin::{
 use super::connection::{KafkaClient, admin};
 use super::errors::{KafkaCall, Operation, is_unsupported};
 use super::metadata::Topic;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// An offset for each partition.
-pub(crate) type Offsets = BTreeMap<i32, i64>;
-pub(crate) type OffsetRanges = BTreeMap<i32, Range<i64>>;
+pub type Offsets = BTreeMap<i32, i64>;
+pub type OffsetRanges = BTreeMap<i32, Range<i64>>;
 /// A leader epoch for each partition. Each election raises it.
 pub(crate) type LeaderEpochs = BTreeMap<i32, i32>;
 
@@ -22,12 +22,12 @@ pub(crate) type LeaderEpochs = BTreeMap<i32, i32>;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EpochEnd {
     /// The requested epoch, or an earlier one if the log has no record of the requested epoch.
-    pub(crate) epoch: i32,
-    pub(crate) offset: i64,
+    pub epoch: i32,
+    pub offset: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OffsetAt {
+pub enum OffsetAt {
     Earliest,
     /// The end for a reader of committed records: the start of the oldest open transaction, if there is one.
     LastStable,
@@ -36,7 +36,7 @@ pub(crate) enum OffsetAt {
 
 impl KafkaClient {
     /// From the earliest to the last stable offset.
-    pub(crate) async fn offset_ranges(&self, topic: &Topic) -> Result<OffsetRanges, BrokerError> {
+    pub async fn offset_ranges(&self, topic: &Topic) -> Result<OffsetRanges, BrokerError> {
         Ok(self.ranges_and_epochs(topic).await?.0)
     }
 
@@ -63,7 +63,7 @@ impl KafkaClient {
     }
 
     /// Fails unless every partition answers.
-    pub(crate) async fn offsets(&self, topic: &Topic, at: OffsetAt) -> Result<Offsets, BrokerError> {
+    pub async fn offsets(&self, topic: &Topic, at: OffsetAt) -> Result<Offsets, BrokerError> {
         let listed = self.list_offsets(topic, at).await?;
         Ok(listed.into_iter().map(|(partition, listed)| (partition, listed.offset)).collect())
     }

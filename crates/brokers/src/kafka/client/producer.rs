@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use krafka::error::ErrorCode;
 use krafka::producer::{Acks, Producer};
 use krafka::{CloseOptions, Compression, Kafka, KrafkaError, ProtocolErrorKind};
-use redrive_replay::kafka::record::{DEFAULT_RECORD_LIMIT, MIN_COMPRESSED_BYTES, NewRecord};
+use redrive_dead_letter::kafka::record::{DEFAULT_RECORD_LIMIT, MIN_COMPRESSED_BYTES, NewRecord};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -18,7 +18,7 @@ use super::connection::{ConnectionUse, KafkaClient};
 use super::errors::{KafkaCall, Operation};
 use super::metadata::describe;
 use super::quota::MAX_QUOTA_WAIT;
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::interface::{BrokerError, ReplyCode};
 
 /// Unless a quota applies.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -36,13 +36,13 @@ const REQUEST_OVERHEAD: usize = 1024;
 pub(crate) type PendingRecord = BoxFuture<'static, Result<Written, ProduceError>>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Written {
-    pub(crate) partition: i32,
-    pub(crate) offset: i64,
+pub struct Written {
+    pub partition: i32,
+    pub offset: i64,
 }
 
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum ProduceError {
+pub enum ProduceError {
     /// The record was not written, and others can be.
     #[error("{0}")]
     Rejected(String),
@@ -66,7 +66,7 @@ impl From<ProduceError> for BrokerError {
 
 /// An idempotent producer: its retries neither repeat nor reorder the records of a partition.
 #[derive(Clone)]
-pub(crate) struct RecordProducer {
+pub struct RecordProducer {
     client: KafkaClient,
     topics: Arc<Mutex<BTreeMap<String, Arc<TopicProducer>>>>,
     usage: ConnectionUse,
@@ -87,7 +87,7 @@ struct TopicProducer {
 
 impl KafkaClient {
     /// Fails if the cluster can't be reached.
-    pub(crate) async fn producer(&self) -> Result<RecordProducer, BrokerError> {
+    pub async fn producer(&self) -> Result<RecordProducer, BrokerError> {
         self.cluster_id().await?;
         Ok(RecordProducer { client: self.clone(), topics: Arc::default(), usage: ConnectionUse::Records })
     }
@@ -101,12 +101,7 @@ impl KafkaClient {
 impl RecordProducer {
     /// Queues a record with the current time, and waits only if the buffer is full. Without a partition, the key
     /// decides as in Java's client.
-    pub(crate) async fn enqueue(
-        &self,
-        topic: &str,
-        partition: Option<i32>,
-        record: NewRecord,
-    ) -> PendingRecord {
+    pub async fn enqueue(&self, topic: &str, partition: Option<i32>, record: NewRecord) -> PendingRecord {
         match self.try_enqueue(topic, partition, record).await {
             Ok(pending) => pending,
             Err(error) => Box::pin(std::future::ready(Err(error))),

@@ -1,7 +1,7 @@
 //! Reads ranges of offsets.
 
 use krafka::error::ErrorCode;
-use redrive_replay::kafka::record::{Record, RecordPosition};
+use redrive_dead_letter::kafka::record::{Record, RecordPosition};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::batches::FetchedBatches;
@@ -10,10 +10,10 @@ use super::errors::{KafkaCall, Operation};
 use super::fetch::PartitionFetch;
 use super::metadata::Topic;
 use super::offsets::OffsetRanges;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// Reads committed records, ordered by partition and offset. It holds up to two fetches and one decoded batch.
-pub(crate) struct RecordReader {
+pub struct RecordReader {
     client: KafkaClient,
     topic: Topic,
     /// No range is empty.
@@ -27,7 +27,7 @@ pub(crate) struct RecordReader {
 
 impl KafkaClient {
     /// Even an aborted record or a transaction's marker. `None` if retention or compaction has removed it.
-    pub(crate) async fn read_at(
+    pub async fn read_at(
         &self,
         topic: &Topic,
         position: RecordPosition,
@@ -41,11 +41,7 @@ impl KafkaClient {
     }
 
     /// Sends no request. A range must not end after the last stable offset.
-    pub(crate) async fn read(
-        &self,
-        topic: &Topic,
-        mut ranges: OffsetRanges,
-    ) -> Result<RecordReader, BrokerError> {
+    pub async fn read(&self, topic: &Topic, mut ranges: OffsetRanges) -> Result<RecordReader, BrokerError> {
         if topic.allows(Operation::Read) == Some(false) {
             return Err(self.missing_acl(Operation::Read, &topic.name));
         }
@@ -64,7 +60,7 @@ impl KafkaClient {
 
 impl RecordReader {
     /// `None` once all ranges are read. Expired records are skipped. Safe to cancel, and to repeat after an error.
-    pub(crate) async fn next(&mut self) -> Result<Option<Record>, BrokerError> {
+    pub async fn next(&mut self) -> Result<Option<Record>, BrokerError> {
         loop {
             if let Some(record) = self.records.next() {
                 if record.offset >= self.prefetch_offset {

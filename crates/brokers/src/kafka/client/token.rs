@@ -11,12 +11,10 @@ use reqwest::header::CONTENT_TYPE;
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 
-use crate::brokers::address_guard::{AddressGuard, AddressRefused};
-use crate::brokers::interface::{BrokerError, RefusedLogin, ReplyCode};
-use crate::brokers::kafka::config::{
-    OAuthSettings, TokenEndpoint, TokenSource, read_token_file, token_claims,
-};
-use crate::brokers::rabbitmq::tls;
+use crate::address_guard::{AddressGuard, AddressRefused};
+use crate::interface::{BrokerError, RefusedLogin, ReplyCode};
+use crate::kafka::config::{OAuthSettings, TokenEndpoint, TokenSource, read_token_file, token_claims};
+use crate::rabbitmq::tls;
 
 const MAX_RESPONSE_BYTES: usize = 256 * 1024;
 /// The library renews a token this long before its end, and would do so without a pause if it were shorter.

@@ -12,11 +12,11 @@ use super::connection::{KafkaClient, RETRY_DELAY, RETRY_PERIOD, admin};
 use super::errors::{KafkaCall, Operation, incomplete_response};
 use super::metadata::{Topic, check_name};
 use super::offsets::OffsetAt;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 const DEFAULT_REPLICATION: i16 = -1;
 
-pub(crate) enum TopicCreation<'a> {
+pub enum TopicCreation<'a> {
     /// With the settings that the broker accepts.
     Possible(&'a [(&'a str, &'a str)]),
     Forbidden,
@@ -38,7 +38,7 @@ impl KafkaClient {
     }
 
     /// Includes the broker's defaults.
-    pub(crate) async fn topic_configs(&self, topic: &str) -> Result<BTreeMap<String, String>, BrokerError> {
+    pub async fn topic_configs(&self, topic: &str) -> Result<BTreeMap<String, String>, BrokerError> {
         self.call(KafkaCall::Topic(Operation::DescribeConfigs, topic), |kafka| async move {
             check_name(topic)?;
             let resources = [ConfigResource::topic(topic)];
@@ -61,7 +61,7 @@ impl KafkaClient {
 
     /// Creates a topic with one partition, unless it exists, and returns once that has a leader. The topic is at least as
     /// durable as `dead_letters`, as far as the broker accepts that.
-    pub(crate) async fn create_topic(
+    pub async fn create_topic(
         &self,
         topic: &str,
         configs: &[(&str, &str)],

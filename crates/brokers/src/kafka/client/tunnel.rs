@@ -16,10 +16,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::dial::{allowed_addresses, connect_error};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::connection::BrokerAddress;
+use crate::address_guard::AddressGuard;
+use crate::dial::{allowed_addresses, connect_error};
+use crate::interface::BrokerError;
+use crate::rabbitmq::connection::BrokerAddress;
 
 /// Shorter than the library's own timeout, whose error does not name the broker.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);

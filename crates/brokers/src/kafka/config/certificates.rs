@@ -13,7 +13,7 @@ use x509_parser::x509::{X509Name, X509Version};
 use super::error::ConfigError;
 use super::jks::{self, JksEntry};
 use super::settings::SettingsOrigin;
-use crate::brokers::text_file;
+use crate::text_file;
 
 const CERTIFICATE: &str = "CERTIFICATE";
 const PRIVATE_KEY: &str = "PRIVATE KEY";

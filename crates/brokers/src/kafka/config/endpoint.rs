@@ -14,9 +14,9 @@ use super::secret::SecretSource;
 use super::settings::{ClientSettings, SettingsOrigin};
 use super::tls::TlsSettings;
 use super::{file, jaas};
-use crate::brokers::kafka_options::RoleAccess;
-use crate::brokers::rabbitmq::connection::{BrokerAddress, hash_fields};
-use crate::brokers::sqs::credentials::{CredentialSource, OwnIdentity, PipelineRole};
+use crate::kafka_options::RoleAccess;
+use crate::rabbitmq::connection::{BrokerAddress, hash_fields};
+use crate::sqs::credentials::{CredentialSource, OwnIdentity, PipelineRole};
 
 const SERVERS: &str = "bootstrap.servers";
 const PROTOCOL: &str = "security.protocol";
@@ -27,26 +27,26 @@ const TLS_PREFIX: &str = "ssl";
 
 /// A cluster's addresses, the credentials for it, and the trusted certificates. One from a Secret refers to no file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct KafkaEndpoint {
-    pub(crate) servers: Vec<BrokerAddress>,
-    pub(crate) tls: Option<TlsSettings>,
-    pub(crate) sasl: Option<Sasl>,
-    pub(crate) client_id: String,
-    pub(crate) registry: Option<RegistryEndpoint>,
-    pub(crate) max_request_bytes: Option<u32>,
-    pub(crate) max_idle_millis: Option<u32>,
+pub struct KafkaEndpoint {
+    pub servers: Vec<BrokerAddress>,
+    pub tls: Option<TlsSettings>,
+    pub sasl: Option<Sasl>,
+    pub client_id: String,
+    pub registry: Option<RegistryEndpoint>,
+    pub max_request_bytes: Option<u32>,
+    pub max_idle_millis: Option<u32>,
 }
 
 /// What a user's file and flags configure.
-pub(crate) struct ClientConfig {
-    pub(crate) endpoint: KafkaEndpoint,
+pub struct ClientConfig {
+    pub endpoint: KafkaEndpoint,
     /// The names of the settings for the application's consumers and producers.
-    pub(crate) unapplied: Vec<String>,
+    pub unapplied: Vec<String>,
 }
 
 impl ClientConfig {
     /// `servers` and `overrides` replace the settings of the file.
-    pub(crate) fn from_file(
+    pub fn from_file(
         servers: Option<&str>,
         config: Option<&Path>,
         overrides: &[(&str, &str)],
@@ -77,7 +77,7 @@ impl ClientConfig {
     }
 
     /// The value for `--broker` that a file names. A pipe would be empty for the later read of its settings.
-    pub(crate) fn read_url(path: &Path) -> Option<String> {
+    pub fn read_url(path: &Path) -> Option<String> {
         let mut settings = ClientSettings::new(SettingsOrigin::LocalFile);
         settings.add_file(&path.is_file().then(|| file::read(path))?.ok()?).ok()?;
         let servers = take_servers(&mut settings, true).ok()?;
@@ -119,7 +119,7 @@ impl ClientConfig {
 
 impl KafkaEndpoint {
     /// Never reads a file.
-    pub(crate) fn from_secret(source: SecretSource<'_>) -> Result<Self, ConfigError> {
+    pub fn from_secret(source: SecretSource<'_>) -> Result<Self, ConfigError> {
         let mut settings = source.to_settings()?;
         if !settings.has_prefix(SERVERS) {
             return Err(ConfigError::missing(
@@ -132,7 +132,7 @@ impl KafkaEndpoint {
     }
 
     /// The data from which [`Self::from_secret`] makes an equal endpoint.
-    pub(crate) fn to_secret(&self) -> BTreeMap<String, Vec<u8>> {
+    pub fn to_secret(&self) -> BTreeMap<String, Vec<u8>> {
         let protocol = match (&self.sasl, &self.tls) {
             (None, None) => "PLAINTEXT",
             (None, Some(_)) => "SSL",
@@ -163,11 +163,11 @@ impl KafkaEndpoint {
         if let Sasl::Iam(login) = self.sasl.as_ref()? { Some(&login.identity) } else { None }
     }
 
-    pub(crate) fn unbound_role(&self) -> Option<&str> {
+    pub fn unbound_role(&self) -> Option<&str> {
         if let IamIdentity::UnboundRole(arn) = self.iam_identity()? { Some(arn) } else { None }
     }
 
-    pub(crate) fn external_id(&self) -> Option<&str> {
+    pub fn external_id(&self) -> Option<&str> {
         match self.iam_identity()? {
             IamIdentity::Credentials(CredentialSource::Role(role)) => Some(&role.external_id),
             _ => None,
@@ -189,22 +189,22 @@ impl KafkaEndpoint {
     }
 
     /// The bootstrap servers, separated by commas.
-    pub(crate) fn address(&self) -> String {
+    pub fn address(&self) -> String {
         self.servers.iter().map(BrokerAddress::to_string).collect::<Vec<_>>().join(",")
     }
 
-    pub(crate) fn url(&self) -> String {
+    pub fn url(&self) -> String {
         format!("kafka://{}", self.address())
     }
 
     /// The name in the credentials. The broker may map it to another, and has no request that tells.
-    pub(crate) fn user(&self) -> String {
+    pub fn user(&self) -> String {
         let name = self.sasl.as_ref().map(Sasl::user).or_else(|| self.tls.as_ref()?.subject());
         name.unwrap_or_else(|| "ANONYMOUS".to_owned())
     }
 
     /// A SHA-256 in hex over all fields. Equal only for equal endpoints.
-    pub(crate) fn fingerprint(&self) -> String {
+    pub fn fingerprint(&self) -> String {
         let mut fields = self.to_secret();
         // Two namespaces must never share the session of a role.
         fields.extend(self.external_id().map(|id| ("externalId".to_owned(), id.into())));
@@ -212,7 +212,7 @@ impl KafkaEndpoint {
     }
 
     /// It covers no credentials, so a status may show it.
-    pub(crate) fn address_hash(&self) -> String {
+    pub fn address_hash(&self) -> String {
         format!("{:x}", Sha256::digest(self.url()))
     }
 }

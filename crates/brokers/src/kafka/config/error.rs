@@ -1,11 +1,11 @@
 //! Errors in the settings of a client.
 
-use crate::brokers::sqs::credentials::CredentialSourceError;
-use crate::brokers::text_file::NotText;
+use crate::sqs::credentials::CredentialSourceError;
+use crate::text_file::NotText;
 
 /// Each message names the setting and the remedy, and never a value that could be secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ConfigError {
+pub enum ConfigError {
     #[error("{setting} is missing: {advice}")]
     Missing { setting: String, advice: &'static str },
     #[error("{setting} {problem}: {advice}")]

@@ -9,7 +9,8 @@ use encoding_rs::{UTF_8, WINDOWS_1252};
 use java_properties::{LineContent, PropertiesIter};
 
 use super::error::ConfigError;
-use crate::brokers::text_file::{self, NotText};
+use crate::text_file;
+use crate::text_file::NotText;
 
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 

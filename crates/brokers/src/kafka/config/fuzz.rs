@@ -5,7 +5,7 @@ use super::settings::SettingsOrigin;
 use super::{KafkaEndpoint, SecretSource};
 
 /// A replay worker reads from its Secret what the operator has read from Kafka's client configuration.
-pub(crate) fn client_config(input: &[u8]) {
+pub fn client_config(input: &[u8]) {
     // In a Secret, no setting can make the parser open a file.
     let data = [("client.properties".to_owned(), input.to_vec())].into();
     if let Ok(endpoint) = KafkaEndpoint::from_secret(SecretSource::new(&data)) {
@@ -16,7 +16,7 @@ pub(crate) fn client_config(input: &[u8]) {
 }
 
 /// The PEM that a replay worker gets has the certificates and the key of the tenant's file.
-pub(crate) fn key_stores(input: &[u8]) {
+pub fn key_stores(input: &[u8]) {
     // With a password for the whole store, its checksum would refuse every mutation.
     let access = StoreAccess { origin: SettingsOrigin::Secret, password: "", key_password: Some("redrive") };
     let open = |content: &[u8]| CertificateStore::from_file("ssl.keystore.location", content, access);

@@ -8,8 +8,8 @@ use reqwest::{Certificate, Client, Identity, Url};
 use super::error::ConfigError;
 use super::settings::ClientSetting;
 use super::tls::TlsSettings;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
 
 const TIMEOUT: Duration = Duration::from_secs(8);
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::sqs::format::address::SqsAddress;
+use redrive_dead_letter::sqs::format::address::SqsAddress;
 
 use super::error::ConfigError;
 use super::settings::{ClientSettings, SettingsOrigin};
-use crate::brokers::sqs::credentials::{AccessKeys, CredentialSource, OwnIdentity, PipelineRole};
+use crate::sqs::credentials::{AccessKeys, CredentialSource, OwnIdentity, PipelineRole};
 
 pub(super) const MECHANISM: &str = "AWS_MSK_IAM";
 const REGION_KEYS: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
@@ -19,13 +19,13 @@ const HANDLERS: [&str; 2] = [
 ];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct IamLogin {
-    pub(crate) region: SqsAddress,
-    pub(crate) identity: IamIdentity,
+pub struct IamLogin {
+    pub region: SqsAddress,
+    pub identity: IamIdentity,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum IamIdentity {
+pub enum IamIdentity {
     /// The role that a Secret names. It can't log in before the Secret's reader has decided how to use it.
     UnboundRole(String),
     Credentials(CredentialSource),

@@ -6,8 +6,8 @@ mod certificates;
 mod endpoint;
 mod error;
 mod file;
-#[cfg(any(test, fuzzing))]
-pub(crate) mod fuzz;
+#[cfg(any(test, fuzzing, feature = "test-util"))]
+pub mod fuzz;
 mod http;
 mod iam;
 mod jaas;
@@ -20,12 +20,12 @@ mod settings;
 mod tests;
 mod tls;
 
-pub(crate) use self::endpoint::{ClientConfig, KafkaEndpoint};
+pub use self::endpoint::{ClientConfig, KafkaEndpoint};
 pub(crate) use self::error::ConfigError;
 pub(crate) use self::iam::{IamIdentity, IamLogin};
 pub(crate) use self::registry::RegistryEndpoint;
 pub(crate) use self::sasl::{
     OAuthSettings, PasswordMechanism, Sasl, TokenEndpoint, TokenSource, read_token_file, token_claims,
 };
-pub(crate) use self::secret::SecretSource;
+pub use self::secret::SecretSource;
 pub(crate) use self::tls::TlsSettings;

@@ -10,8 +10,8 @@ use super::error::ConfigError;
 use super::http;
 use super::settings::ClientSettings;
 use super::tls::TlsSettings;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
 
 const URL: &str = "schema.registry.url";
 const USER_INFO: &str = "basic.auth.user.info";
@@ -19,15 +19,15 @@ const TOKEN: &str = "bearer.auth.token";
 const TLS_PREFIX: &str = "schema.registry.ssl";
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct RegistryEndpoint {
+pub struct RegistryEndpoint {
     /// It has no credentials.
-    pub(crate) url: Url,
-    pub(crate) login: Option<RegistryLogin>,
-    pub(crate) tls: TlsSettings,
+    pub url: Url,
+    pub login: Option<RegistryLogin>,
+    pub tls: TlsSettings,
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum RegistryLogin {
+pub enum RegistryLogin {
     Basic { username: String, password: String },
     Bearer(String),
 }

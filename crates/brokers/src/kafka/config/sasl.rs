@@ -12,9 +12,9 @@ use super::iam::{self, IamLogin};
 use super::settings::{ClientSetting, ClientSettings, SettingsOrigin};
 use super::tls::TlsSettings;
 use super::{file, http};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::text_file;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
+use crate::text_file;
 
 const MECHANISM: &str = "sasl.mechanism";
 const USERNAME: &str = "sasl.username";
@@ -36,27 +36,27 @@ const LOGIN_HANDLERS: [&str; 3] = [
 ];
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum Sasl {
+pub enum Sasl {
     Password { mechanism: PasswordMechanism, username: String, password: String },
     OAuth(OAuthSettings),
     Iam(IamLogin),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PasswordMechanism {
+pub enum PasswordMechanism {
     Plain,
     ScramSha256,
     ScramSha512,
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct OAuthSettings {
-    pub(crate) source: TokenSource,
-    pub(crate) extensions: BTreeMap<String, String>,
+pub struct OAuthSettings {
+    pub source: TokenSource,
+    pub extensions: BTreeMap<String, String>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum TokenSource {
+pub enum TokenSource {
     Fixed(String),
     /// Another program can replace its token.
     File(PathBuf),
@@ -64,11 +64,11 @@ pub(crate) enum TokenSource {
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct TokenEndpoint {
-    pub(crate) url: Url,
-    pub(crate) client_id: String,
-    pub(crate) client_secret: String,
-    pub(crate) scope: Option<String>,
+pub struct TokenEndpoint {
+    pub url: Url,
+    pub client_id: String,
+    pub client_secret: String,
+    pub scope: Option<String>,
     tls: TlsSettings,
 }
 

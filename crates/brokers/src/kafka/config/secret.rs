@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::error::ConfigError;
 use super::settings::{ClientSettings, SettingsOrigin};
-use crate::brokers::text_file;
+use crate::text_file;
 
 const FILE_KEY: &str = "client.properties";
 
@@ -18,14 +18,14 @@ const REPLACED_STORES: [(&str, &str); 5] = [
 ];
 
 #[derive(Clone, Copy)]
-pub(crate) struct SecretSource<'a> {
-    pub(crate) data: &'a BTreeMap<String, Vec<u8>>,
+pub struct SecretSource<'a> {
+    pub data: &'a BTreeMap<String, Vec<u8>>,
     /// The certificates to trust instead of `ca.crt`.
-    pub(crate) ca: Option<&'a [u8]>,
+    pub ca: Option<&'a [u8]>,
 }
 
 impl<'a> SecretSource<'a> {
-    pub(crate) fn new(data: &'a BTreeMap<String, Vec<u8>>) -> Self {
+    pub fn new(data: &'a BTreeMap<String, Vec<u8>>) -> Self {
         Self { data, ca: None }
     }
 

@@ -6,13 +6,13 @@ use std::path::Path;
 use super::certificates::{CertificateStore, StoreAccess};
 use super::error::ConfigError;
 use super::settings::{ClientSettings, SettingsOrigin};
-use crate::brokers::rabbitmq::connection::ClientCertificate;
+use crate::rabbitmq::connection::ClientCertificate;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct TlsSettings {
+pub struct TlsSettings {
     /// The only CAs to trust, PEM; `None` uses the system's.
-    pub(crate) ca: Option<Vec<u8>>,
-    pub(crate) identity: Option<ClientCertificate>,
+    pub ca: Option<Vec<u8>>,
+    pub identity: Option<ClientCertificate>,
 }
 
 impl TlsSettings {

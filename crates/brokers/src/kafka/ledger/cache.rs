@@ -6,8 +6,8 @@ use super::index::SharedIndex;
 use super::log_end::TopicInstance;
 use super::offset_set::OffsetSet;
 use super::settled::{EpochEnds, RecordIdentity, SettledRecords, to_checksum};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Topic};
+use crate::interface::BrokerError;
+use crate::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Topic};
 
 pub(super) enum SurvivingOffsets {
     Known(OffsetSet),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use redrive_replay::kafka::record::NewRecord;
+use redrive_dead_letter::kafka::record::NewRecord;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep, timeout};
@@ -21,9 +21,9 @@ use super::settled::RecordIdentity;
 use super::shared::SharedLedger;
 use super::snapshot::TopicSnapshot;
 use super::status::LedgerAccess;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{OffsetRanges, Operation, RecordProducer};
-use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
+use crate::interface::BrokerError;
+use crate::kafka::client::{OffsetRanges, Operation, RecordProducer};
+use crate::log_session::{CLAIM_LEASE, POLL_INTERVAL};
 
 /// An entry is extended and written again under its key until it has this many gaps. Compaction thus leaves one entry of
 /// a replay that has taken all records.
@@ -41,7 +41,7 @@ pub(crate) struct LedgerClaim {
     /// `name`, and after a space the replay and its user, which a waiting replay reports.
     holder: String,
     /// The id of the ledger topic; `None` if only the file is written.
-    pub(crate) ledger_id: Option<String>,
+    pub ledger_id: Option<String>,
     file: Option<LockedFile>,
     last_entry: Mutex<OpenEntry>,
     last_holder: OwnedMutexGuard<Option<String>>,

@@ -19,10 +19,10 @@ use super::settled::SettledRecords;
 use super::shared::SharedLedger;
 use super::snapshot::TopicSnapshot;
 use super::status::{LedgerAccess, LedgerStatus};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, OffsetAt, Operation, Topic};
-use crate::brokers::kafka::registry::SchemaReader;
-use crate::brokers::kafka_options::{KafkaOptions, LEDGER_CONFIGS};
+use crate::interface::BrokerError;
+use crate::kafka::client::{KafkaClient, OffsetAt, Operation, Topic};
+use crate::kafka::registry::SchemaReader;
+use crate::kafka_options::{KafkaOptions, LEDGER_CONFIGS};
 
 /// Most transactions end within this time.
 const TRANSACTION_WAIT: Duration = Duration::from_secs(2);
@@ -32,7 +32,7 @@ const TRANSACTION_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_CACHED_TOPICS: usize = 4096;
 
 /// The dead-letter topics that one client has used.
-pub(crate) struct DeadLetterTopics {
+pub struct DeadLetterTopics {
     client: KafkaClient,
     options: KafkaOptions,
     schemas: SchemaReader,
@@ -40,11 +40,11 @@ pub(crate) struct DeadLetterTopics {
 }
 
 impl DeadLetterTopics {
-    pub(crate) fn new(client: KafkaClient, options: &KafkaOptions, schemas: SchemaReader) -> Self {
+    pub fn new(client: KafkaClient, options: &KafkaOptions, schemas: SchemaReader) -> Self {
         Self { client, options: options.clone(), schemas, topics: Mutex::default() }
     }
 
-    pub(crate) fn get(&self, name: &str) -> Arc<DeadLetterTopic> {
+    pub fn get(&self, name: &str) -> Arc<DeadLetterTopic> {
         let mut topics = self.topics.lock();
         if topics.len() > MAX_CACHED_TOPICS {
             topics.retain(|_, topic| Arc::strong_count(topic) > 1);
@@ -67,9 +67,9 @@ impl DeadLetterTopics {
     }
 }
 
-pub(crate) struct DeadLetterTopic {
-    pub(crate) client: KafkaClient,
-    pub(crate) schemas: SchemaReader,
+pub struct DeadLetterTopic {
+    pub client: KafkaClient,
+    pub schemas: SchemaReader,
     name: String,
     group: Option<String>,
     pub(super) shared: AsyncMutex<SharedLedger>,
@@ -89,13 +89,13 @@ struct KnownLedger {
 }
 
 impl DeadLetterTopic {
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         &self.name
     }
 
     /// The unsettled records; `None` if the ledger can't be read, or an open transaction may hide the only ones.
     /// Safe to cancel: the next call continues.
-    pub(crate) async fn count(&self) -> Result<Option<u64>, BrokerError> {
+    pub async fn count(&self) -> Result<Option<u64>, BrokerError> {
         let _turn = self.counting.lock().await;
         let snapshot = self.snapshot().await?;
         if snapshot.ledger.may_lack_entries() {
@@ -122,7 +122,7 @@ impl DeadLetterTopic {
     }
 
     /// The oldest timestamp among the first unsettled records of all partitions.
-    pub(crate) async fn oldest_time(&self) -> Result<Option<Timestamp>, BrokerError> {
+    pub async fn oldest_time(&self) -> Result<Option<Timestamp>, BrokerError> {
         let snapshot = self.snapshot().await?;
         let oldest = snapshot.read(snapshot.unsettled.clone()).oldest_time().await?;
         Ok(oldest.and_then(|time| Timestamp::from_millisecond(time).ok()))
@@ -155,7 +155,7 @@ impl DeadLetterTopic {
     }
 
     /// Reads no record of the dead-letter topic.
-    pub(crate) async fn snapshot(&self) -> Result<TopicSnapshot, LedgerError> {
+    pub async fn snapshot(&self) -> Result<TopicSnapshot, LedgerError> {
         let topic = self.describe().await?;
         self.shared.lock().await.refresh(&identify(&topic)).await?;
         self.snapshot_of(topic).await

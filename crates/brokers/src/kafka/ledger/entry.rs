@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use jiff::Timestamp;
-use redrive_replay::kafka::record::RecordPosition;
+use redrive_dead_letter::kafka::record::RecordPosition;
 use serde::{Deserialize, Serialize};
 
 use super::settled::RecordIdentity;
@@ -149,7 +149,7 @@ impl SettledRanges {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::brokers::kafka::ledger::settled::SettledRecords;
+    use crate::kafka::ledger::settled::SettledRecords;
 
     fn settle(offsets: impl IntoIterator<Item = i64>) -> Vec<SettledRanges> {
         let positions = offsets.into_iter().map(|offset| RecordPosition { partition: 2, offset });

@@ -4,10 +4,10 @@ use std::io;
 use std::path::PathBuf;
 
 use super::offset_set::TooManyOffsets;
-use crate::brokers::interface::{BrokerError, ScanError};
+use crate::interface::{BrokerError, ScanError};
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum LedgerError {
+pub enum LedgerError {
     #[error(transparent)]
     Broker(#[from] BrokerError),
     #[error(transparent)]
@@ -26,7 +26,7 @@ pub(crate) enum LedgerError {
 }
 
 impl LedgerError {
-    pub(crate) fn in_use(topic: &str) -> Self {
+    pub fn in_use(topic: &str) -> Self {
         BrokerError::InUse { action: format!("claim the topic {topic:?} for this replay") }.into()
     }
 }

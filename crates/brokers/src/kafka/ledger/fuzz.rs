@@ -4,7 +4,7 @@ use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
 use super::state::LedgerContents;
 
 /// Each line is a record. An accepted entry can be written again, and a reopening never settles a record.
-pub(crate) fn ledger(input: &[u8]) {
+pub fn ledger(input: &[u8]) {
     let mut contents =
         LedgerContents::new(TopicIdentity { topic: "dlt".to_owned(), topic_id: "id".to_owned() });
     for (offset, line) in (0_i64..).zip(input.split(|byte| *byte == b'\n')) {

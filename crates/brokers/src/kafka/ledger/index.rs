@@ -8,7 +8,7 @@ use std::sync::Arc;
 use parking_lot::{Mutex, MutexGuard};
 
 use super::offset_set::OffsetSet;
-use crate::brokers::kafka::client::EpochEnd;
+use crate::kafka::client::EpochEnd;
 
 #[derive(Default)]
 pub(super) struct RecordIndex {

@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
-use redrive_replay::kafka::record::RecordPosition;
+use redrive_dead_letter::kafka::record::RecordPosition;
 
 use super::settled::to_checksum;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, OffsetRanges, Topic};
+use crate::interface::BrokerError;
+use crate::kafka::client::{KafkaClient, OffsetRanges, Topic};
 
 #[derive(Clone, Copy)]
 pub(crate) struct LogEnd {

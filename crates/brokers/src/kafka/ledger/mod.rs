@@ -10,8 +10,8 @@ mod dead_letters;
 mod entry;
 mod error;
 mod file;
-#[cfg(any(test, fuzzing))]
-pub(crate) mod fuzz;
+#[cfg(any(test, fuzzing, feature = "test-util"))]
+pub mod fuzz;
 mod index;
 mod log_end;
 mod names;
@@ -27,7 +27,8 @@ mod status;
 pub(super) use redrive_replay::kafka::topic::LEDGER_SUFFIX;
 
 pub(super) use self::claim::LedgerClaim;
-pub(crate) use self::dead_letters::{DeadLetterTopic, DeadLetterTopics};
+pub(crate) use self::dead_letters::DeadLetterTopic;
+pub use self::dead_letters::DeadLetterTopics;
 pub(super) use self::error::LedgerError;
 pub(super) use self::log_end::LogEnd;
 pub(super) use self::offset_set::OffsetSet;
@@ -35,4 +36,4 @@ pub(super) use self::reader::{DeadLetter, MergedReader};
 pub(super) use self::settled::RecordIdentity;
 pub(super) use self::snapshot::TopicSnapshot;
 pub(crate) use self::status::{LedgerAccess, LedgerStatus};
-pub(crate) use crate::brokers::kafka_options::LEDGER_CONFIGS;
+pub use crate::kafka_options::LEDGER_CONFIGS;

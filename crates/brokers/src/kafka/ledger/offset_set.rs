@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use redrive_replay::kafka::record::RecordPosition;
+use redrive_dead_letter::kafka::record::RecordPosition;
 use roaring::RoaringTreemap;
 
 /// Limits the memory that a range from a broker or from a ledger can take.
@@ -11,13 +11,13 @@ pub(super) const MAX_OFFSETS: u64 = 4_000_000_000;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the topic or its ledger has more than {MAX_OFFSETS} offsets: shorten the topic's retention")]
-pub(crate) struct TooManyOffsets;
+pub struct TooManyOffsets;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct OffsetSet(BTreeMap<i32, RoaringTreemap>);
+pub struct OffsetSet(BTreeMap<i32, RoaringTreemap>);
 
 impl OffsetSet {
-    pub(crate) fn insert(&mut self, position: RecordPosition) {
+    pub fn insert(&mut self, position: RecordPosition) {
         self.0.entry(position.partition).or_default().insert(unsigned(position.offset));
     }
 
@@ -39,7 +39,7 @@ impl OffsetSet {
         Ok(())
     }
 
-    pub(crate) fn contains(&self, position: RecordPosition) -> bool {
+    pub fn contains(&self, position: RecordPosition) -> bool {
         self.0.get(&position.partition).is_some_and(|offsets| offsets.contains(unsigned(position.offset)))
     }
 
@@ -57,7 +57,7 @@ impl OffsetSet {
         self
     }
 
-    pub(crate) fn count(&self) -> u64 {
+    pub fn count(&self) -> u64 {
         self.0.values().map(RoaringTreemap::len).sum()
     }
 
@@ -75,7 +75,7 @@ impl OffsetSet {
         self
     }
 
-    pub(crate) fn without(mut self, other: &Self) -> Self {
+    pub fn without(mut self, other: &Self) -> Self {
         for (partition, offsets) in &mut self.0 {
             if let Some(removed) = other.0.get(partition) {
                 *offsets -= removed;
@@ -85,7 +85,7 @@ impl OffsetSet {
     }
 
     /// The offsets below the end of their partition.
-    pub(crate) fn before(mut self, end: impl Fn(i32) -> i64) -> Self {
+    pub fn before(mut self, end: impl Fn(i32) -> i64) -> Self {
         for (partition, offsets) in &mut self.0 {
             offsets.remove_range(unsigned(end(*partition))..);
         }

@@ -8,14 +8,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use futures::future::try_join_all;
-use redrive_replay::kafka::record::{Record, RecordPosition, is_of_other_group};
-use redrive_replay::message::Message;
+use redrive_dead_letter::kafka::record::{Record, RecordPosition, is_of_other_group};
+use redrive_dead_letter::message::Message;
 
 use super::index::SharedIndex;
 use super::offset_set::{OffsetSet, PartitionOffsets};
 use super::settled::{RecordIdentity, to_checksum};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, RecordReader, Topic};
+use crate::interface::BrokerError;
+use crate::kafka::client::{KafkaClient, RecordReader, Topic};
 
 /// Each open partition keeps one fetch in memory. A further one is opened when one has ended.
 const MAX_OPEN_PARTITIONS: usize = 16;
@@ -32,15 +32,15 @@ pub(super) struct ReadSource {
     pub(super) index: SharedIndex,
 }
 
-pub(crate) struct DeadLetter {
-    pub(crate) identity: RecordIdentity,
-    pub(crate) timestamp: i64,
+pub struct DeadLetter {
+    pub identity: RecordIdentity,
+    pub timestamp: i64,
     /// The size of its key, value and headers.
-    pub(crate) bytes: usize,
-    pub(crate) message: Message,
+    pub bytes: usize,
+    pub message: Message,
 }
 
-pub(crate) struct MergedReader {
+pub struct MergedReader {
     source: Arc<ReadSource>,
     unopened: VecDeque<PartitionOffsets>,
     open: Vec<PartitionReader>,
@@ -52,7 +52,7 @@ impl MergedReader {
     }
 
     /// Drop the reader after an error or a cancellation.
-    pub(crate) async fn next(&mut self) -> Result<Option<DeadLetter>, BrokerError> {
+    pub async fn next(&mut self) -> Result<Option<DeadLetter>, BrokerError> {
         while self.open.len() < MAX_OPEN_PARTITIONS && !self.unopened.is_empty() {
             self.open_partitions().await?;
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::kafka::record::RecordPosition;
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_dead_letter::kafka::record::RecordPosition;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 
 use super::claim::LedgerClaim;
 use super::dead_letters::{DeadLetterTopic, identify};
@@ -13,14 +13,14 @@ use super::error::LedgerError;
 use super::offset_set::OffsetSet;
 use super::settled::RecordIdentity;
 use super::snapshot::TopicSnapshot;
-use crate::brokers::interface::{BrokerError, LoggedMessage, RecordedReopening, ReopenOutcome};
+use crate::interface::{BrokerError, LoggedMessage, RecordedReopening, ReopenOutcome};
 
 /// How long a restore waits for a running replay. It always outwaits the claim of a killed one.
 const CLAIM_WAIT: Duration = Duration::from_secs(5);
 
 impl DeadLetterTopic {
     /// One outcome for each of `wanted`.
-    pub(crate) async fn reopen(
+    pub async fn reopen(
         self: &Arc<Self>,
         wanted: &[LoggedMessage],
         by: &str,
@@ -70,7 +70,7 @@ impl DeadLetterTopic {
     }
 
     /// When and by whom the records with these ids were reopened.
-    pub(crate) async fn reopenings(&self, ids: &[String]) -> Result<Vec<RecordedReopening>, LedgerError> {
+    pub async fn reopenings(&self, ids: &[String]) -> Result<Vec<RecordedReopening>, LedgerError> {
         let about = identify(self.snapshot().await?.topic());
         let mut all = self.shared.lock().await.contents.reopenings.clone();
         if let Some(file) = &self.file {

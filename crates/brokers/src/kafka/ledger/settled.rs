@@ -9,18 +9,18 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use redrive_replay::kafka::record::{Record, RecordPosition};
+use redrive_dead_letter::kafka::record::{Record, RecordPosition};
 
 use super::offset_set::{MAX_OFFSETS, OffsetSet, TooManyOffsets};
-use crate::brokers::kafka::client::{EpochEnd, LeaderEpochs, OffsetRanges};
+use crate::kafka::client::{EpochEnd, LeaderEpochs, OffsetRanges};
 
 /// By epoch, and then by partition.
 pub(super) type EpochEnds = BTreeMap<i32, BTreeMap<i32, EpochEnd>>;
 
 /// Names one record of a topic, even if its offset is used again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct RecordIdentity {
-    pub(crate) position: RecordPosition,
+pub struct RecordIdentity {
+    pub position: RecordPosition,
     /// Negative if the broker has no epochs.
     pub(super) leader_epoch: i32,
     /// A ledger keeps it only for the last record of an epoch.

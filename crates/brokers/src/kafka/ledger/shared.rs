@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::kafka::record::NewRecord;
+use redrive_dead_letter::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::LEDGER_SUFFIX;
 
 use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
@@ -13,12 +13,12 @@ use super::log_end::TopicInstance;
 use super::names::LedgerNames;
 use super::state::LedgerContents;
 use super::status::LedgerAccess;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{
+use crate::interface::BrokerError;
+use crate::kafka::client::{
     KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Operation, RecordProducer, Topic,
     TopicCreation,
 };
-use crate::brokers::kafka_options::{KafkaOptions, LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
+use crate::kafka_options::{KafkaOptions, LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
 
 pub(super) struct SharedLedger {
     client: KafkaClient,

@@ -2,33 +2,33 @@
 
 use std::sync::Arc;
 
-use redrive_replay::kafka::record::RecordPosition;
+use redrive_dead_letter::kafka::record::RecordPosition;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::log_scope::LogScope;
 
 use super::offset_set::OffsetSet;
 use super::reader::{MergedReader, ReadSource};
 use super::status::LedgerStatus;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{OffsetRanges, Topic};
+use crate::interface::BrokerError;
+use crate::kafka::client::{OffsetRanges, Topic};
 
 #[derive(Clone)]
-pub(crate) struct TopicSnapshot {
+pub struct TopicSnapshot {
     pub(super) source: Arc<ReadSource>,
     pub(super) ranges: OffsetRanges,
     /// The offsets that are neither settled nor known to be vacant.
-    pub(crate) unsettled: OffsetSet,
+    pub unsettled: OffsetSet,
     /// The offsets that the ledger hides.
     pub(super) settled: OffsetSet,
-    pub(crate) ledger: LedgerStatus,
+    pub ledger: LedgerStatus,
 }
 
 impl TopicSnapshot {
-    pub(crate) fn topic(&self) -> &Topic {
+    pub fn topic(&self) -> &Topic {
         &self.source.topic
     }
 
-    pub(crate) fn end_offsets(&self) -> EndOffsets {
+    pub fn end_offsets(&self) -> EndOffsets {
         let topic = &self.source.topic;
         let end = |partition| self.ranges.get(&partition).map_or(0, |range| range.end);
         EndOffsets {
@@ -39,7 +39,7 @@ impl TopicSnapshot {
     }
 
     /// Leaves out the records outside the scope. The scope does not apply to another topic or a truncated partition.
-    pub(crate) fn within(mut self, scope: Option<&LogScope>) -> Self {
+    pub fn within(mut self, scope: Option<&LogScope>) -> Self {
         let now = self.end_offsets();
         let Some(scope) = scope.filter(|scope| scope.after.topic_id == now.topic_id) else { return self };
         let mut named = OffsetSet::default();
@@ -60,7 +60,7 @@ impl TopicSnapshot {
     }
 
     /// Adds the settled records with these ids. `None` if none of them is settled.
-    pub(crate) fn with_settled(mut self, ids: &[String]) -> Option<Self> {
+    pub fn with_settled(mut self, ids: &[String]) -> Option<Self> {
         let before = self.unsettled.count();
         let named = ids.iter().filter_map(|id| RecordPosition::from_id(id));
         for position in named.filter(|position| self.settled.contains(*position)) {
@@ -69,7 +69,7 @@ impl TopicSnapshot {
         (self.unsettled.count() > before).then_some(self)
     }
 
-    pub(crate) fn read(&self, offsets: OffsetSet) -> MergedReader {
+    pub fn read(&self, offsets: OffsetSet) -> MergedReader {
         MergedReader::new(self.source.clone(), offsets)
     }
 
@@ -86,7 +86,7 @@ impl TopicSnapshot {
     }
 
     /// The mean size of the records that were read so far.
-    pub(crate) fn mean_size(&self) -> u64 {
+    pub fn mean_size(&self) -> u64 {
         let index = self.source.index.lock();
         index.bytes_read.checked_div(index.records_read).unwrap_or_default()
     }

@@ -4,31 +4,31 @@ use std::path::PathBuf;
 
 use jiff::Timestamp;
 
-use crate::brokers::kafka::client::TopicCreation;
+use crate::kafka::client::TopicCreation;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LedgerStatus {
+pub struct LedgerStatus {
     /// The name of the ledger topic.
-    pub(crate) topic: String,
-    pub(crate) access: LedgerAccess,
+    pub topic: String,
+    pub access: LedgerAccess,
     /// The id of the ledger topic, if its entries were read.
-    pub(crate) topic_id: Option<String>,
-    pub(crate) file: Option<PathBuf>,
+    pub topic_id: Option<String>,
+    pub file: Option<PathBuf>,
     /// Since when replays from the dead-letter topic are recorded.
-    pub(crate) start: Option<Timestamp>,
+    pub start: Option<Timestamp>,
     /// The settled records that the dead-letter topic still has.
-    pub(crate) settled: u64,
+    pub settled: u64,
     /// The settled records that the file lists, and the ledger topic lacks.
-    pub(crate) only_in_file: u64,
+    pub only_in_file: u64,
     /// The unsettled records of other consumer groups that this client's reads have left out.
-    pub(crate) of_other_groups: u64,
+    pub of_other_groups: u64,
     /// The replay that has not released its claim, with its user.
-    pub(crate) claimed_by: Option<String>,
+    pub claimed_by: Option<String>,
 }
 
 /// What the user can do with the ledger topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum LedgerAccess {
+pub enum LedgerAccess {
     Writable,
     ReadOnly,
     /// It is absent, and no attempt to create it has failed.
@@ -56,7 +56,7 @@ impl From<TopicCreation<'_>> for LedgerAccess {
 
 impl LedgerStatus {
     /// Why no replay or discard may run.
-    pub(crate) fn refusal(&self) -> Option<String> {
+    pub fn refusal(&self) -> Option<String> {
         let topic = &self.topic;
         let acls = match &self.access {
             LedgerAccess::Unsafe(why) => return Some(format!("the ledger {topic:?} {why}")),

@@ -4,9 +4,9 @@
 use base64::Engine as _;
 use jiff::Timestamp;
 use jiff::tz::Offset;
-use redrive_replay::message::body::MAX_DECODED_BYTES;
-use redrive_replay::message::body::schema::SchemaFailure::{self, InvalidSchema, Mismatch, TooLarge};
-use redrive_replay::message::body::schema::{FramedBody, SchemaDecoder};
+use redrive_dead_letter::message::body::MAX_DECODED_BYTES;
+use redrive_dead_letter::message::body::schema::SchemaFailure::{InvalidSchema, Mismatch, TooLarge};
+use redrive_dead_letter::message::body::schema::{FramedBody, SchemaDecoder, SchemaFailure};
 use serde::Serialize;
 
 use super::avro_schema::{AvroSchema, AvroType, LogicalType};

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use redrive_replay::message::body::schema::{SchemaFailure, SchemaId};
+use redrive_dead_letter::message::body::schema::{SchemaFailure, SchemaId};
 use reqwest::{Client, StatusCode};
 use serde::Deserialize;
 
 use super::source::SchemaSource;
 use super::wire::format_uuid;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::kafka::config::RegistryEndpoint;
+use crate::address_guard::AddressGuard;
+use crate::kafka::config::RegistryEndpoint;
 
 /// The limit for one answer, and for a schema with its references.
 const MAX_SCHEMA_BYTES: usize = 1 << 20;

@@ -15,10 +15,10 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::kafka::record::RecordSource;
-use redrive_replay::message::Message;
-use redrive_replay::message::body::MAX_DECODED_BYTES;
-use redrive_replay::message::body::schema::{self, FramedBody, SchemaDecoder, SchemaFailure, SchemaHash};
+use redrive_dead_letter::kafka::record::RecordSource;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::body::schema::{FramedBody, SchemaDecoder, SchemaFailure, SchemaHash};
+use redrive_dead_letter::message::body::{MAX_DECODED_BYTES, schema};
 use serde::de::IgnoredAny;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
@@ -28,8 +28,8 @@ use self::fetch::{RegistryClient, SchemaKey};
 use self::protobuf::ProtobufSchema;
 use self::source::SchemaSource;
 use super::config::KafkaEndpoint;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::kafka_options::MAX_TOPIC_LENGTH;
+use crate::address_guard::AddressGuard;
+use crate::kafka_options::MAX_TOPIC_LENGTH;
 
 /// The time for one schema with its references.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
@@ -41,10 +41,10 @@ const MAX_KNOWN_IDS: usize = 10_000;
 
 /// Marks messages with their schemas. Clones share their answers; the default has no registry.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SchemaReader(Option<Arc<Mutex<CachedRegistry>>>);
+pub struct SchemaReader(Option<Arc<Mutex<CachedRegistry>>>);
 
 impl SchemaReader {
-    pub(crate) fn new(endpoint: &KafkaEndpoint, guard: &AddressGuard) -> Self {
+    pub fn new(endpoint: &KafkaEndpoint, guard: &AddressGuard) -> Self {
         Self(endpoint.registry.clone().map(|registry| {
             Arc::new(Mutex::new(CachedRegistry {
                 client: RegistryClient::new(registry, guard.clone()),
@@ -57,7 +57,7 @@ impl SchemaReader {
     }
 
     /// Fetches the schema that the message names, unless it is cached.
-    pub(crate) async fn mark(&self, message: &mut Message) {
+    pub async fn mark(&self, message: &mut Message) {
         let Some(registry) = &self.0 else { return };
         let Some(FramedBody { id, .. }) = FramedBody::of(message) else { return };
         let topic = RecordSource::of(&message.origin, &message.properties)

@@ -10,9 +10,9 @@ use prost_reflect::prost_types::{
 };
 use prost_reflect::{DynamicMessage, FileDescriptor, MessageDescriptor, SerializeOptions};
 use protox::file::{File, FileResolver, GoogleFileResolver};
-use redrive_replay::message::body::MAX_DECODED_BYTES;
-use redrive_replay::message::body::schema::SchemaFailure::{self, Mismatch, TooLarge};
-use redrive_replay::message::body::schema::{FramedBody, SchemaDecoder};
+use redrive_dead_letter::message::body::MAX_DECODED_BYTES;
+use redrive_dead_letter::message::body::schema::SchemaFailure::{Mismatch, TooLarge};
+use redrive_dead_letter::message::body::schema::{FramedBody, SchemaDecoder, SchemaFailure};
 
 use super::source::SchemaSource;
 use super::wire::{MAX_DEPTH, read_size};

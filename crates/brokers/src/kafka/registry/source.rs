@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::message::body::schema::SchemaHash;
+use redrive_dead_letter::message::body::schema::SchemaHash;
 use sha2::{Digest, Sha256};
 
 #[derive(Debug)]

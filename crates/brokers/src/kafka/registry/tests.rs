@@ -4,22 +4,22 @@ use axum::http::{StatusCode, Uri};
 use base64::Engine as _;
 use prost_reflect::prost::Message as _;
 use prost_reflect::prost_types::Any;
-use redrive_replay::dead_letter::failure::FailureContext;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::inspection::export::ExportRules;
-use redrive_replay::inspection::search::{SearchableText, TextSearch};
-use redrive_replay::kafka::record::{Record, RecordHeader};
-use redrive_replay::message::body::schema::SchemaFailure::{
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::kafka::record::{Record, RecordHeader};
+use redrive_dead_letter::message::body::schema::SchemaFailure::{
     Mismatch, NotAllowed, Refused, TooLarge, Unknown, Unreachable,
 };
-use redrive_replay::message::body::{BodyError, DecodedBody};
-use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::body::{BodyError, DecodedBody};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::inspection::export::ExportRules;
+use redrive_replay::inspection::search::{SearchableText, TextSearch};
 use redrive_replay::selection::expression::Expression;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::brokers::kafka::config::ClientConfig;
+use crate::kafka::config::ClientConfig;
 
 const SHOP: &str = r#"syntax = "proto3"; package shop;
     import "google/protobuf/any.proto"; import "confluent/meta.proto"; import "google/type/date.proto";

@@ -1,6 +1,6 @@
 //! Encodings and limits that the formats share.
 
-use redrive_replay::message::body::schema::SchemaFailure;
+use redrive_dead_letter::message::body::schema::SchemaFailure;
 
 /// The deepest nesting of a decoded value.
 pub(super) const MAX_DEPTH: usize = 32;

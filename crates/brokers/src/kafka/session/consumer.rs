@@ -5,9 +5,9 @@ use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::log_scope::LogScope;
 use tokio::time::sleep;
 
-use crate::brokers::kafka::ledger::{DeadLetter, LedgerClaim, LedgerError, MergedReader, OffsetSet};
-use crate::brokers::kafka::registry::SchemaReader;
-use crate::brokers::log_session::POLL_INTERVAL;
+use crate::kafka::ledger::{DeadLetter, LedgerClaim, LedgerError, MergedReader, OffsetSet};
+use crate::kafka::registry::SchemaReader;
+use crate::log_session::POLL_INTERVAL;
 
 const BATCH_BYTES: usize = 1 << 20;
 

@@ -8,11 +8,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Topic};
-use crate::brokers::kafka::ledger::LogEnd;
+use crate::interface::BrokerError;
+use crate::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Topic};
+use crate::kafka::ledger::LogEnd;
 
-pub(crate) struct PartitionLeaders {
+pub struct PartitionLeaders {
     topic: Topic,
     connections: BTreeMap<i32, LeaderConnection>,
     epochs: LeaderEpochs,
@@ -22,7 +22,7 @@ pub(crate) struct PartitionLeaders {
 }
 
 impl PartitionLeaders {
-    pub(crate) async fn read(client: &KafkaClient, topic: &str) -> Result<Self, BrokerError> {
+    pub async fn read(client: &KafkaClient, topic: &str) -> Result<Self, BrokerError> {
         let topic = client.describe_topic(topic).await?;
         let (ranges, epochs) = client.ranges_and_epochs(&topic).await?;
         let connections = client.leader_connections(&topic).await?;
@@ -37,7 +37,7 @@ impl PartitionLeaders {
 
     /// Follows elections, and reconnections without a loss, such as for a new login.
     /// Sends no request while the connections are the same.
-    pub(crate) async fn check(&mut self, client: &KafkaClient) -> Result<(), BrokerError> {
+    pub async fn check(&mut self, client: &KafkaClient) -> Result<(), BrokerError> {
         if client.leader_connections(&self.topic).await? == self.connections {
             return Ok(());
         }

@@ -9,46 +9,46 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::Tag;
-use redrive_replay::message::Outgoing;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::log_scope::LogScope;
 use tokio::sync::Mutex as AsyncMutex;
 
 use self::consumer::{PassReader, PassRecords};
-pub(crate) use self::leaders::PartitionLeaders;
+pub use self::leaders::PartitionLeaders;
 use self::publisher::TargetPublisher;
 use super::client::RecordProducer;
 use super::ledger::{DeadLetterTopic, LedgerClaim, OffsetSet, RecordIdentity};
 use super::queue::{OpenTopic, TopicContext};
 use super::target_consumers::FollowedTargets;
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError, SessionOutput, TransferSession,
 };
-use crate::brokers::log_session::{DeadLetterLog, LogBatch, LogSession, PendingAnswer};
+use crate::log_session::{DeadLetterLog, LogBatch, LogSession, PendingAnswer};
 
 /// Chooses the partition of a record, in the topic that its routing key names.
-pub(crate) trait RecordPlacement: Send + Sync {
+pub trait RecordPlacement: Send + Sync {
     /// `None` leaves the choice to the producer.
     fn place<'a>(&'a self, message: &'a Outgoing) -> BoxFuture<'a, Result<Option<i32>, BrokerError>>;
 }
 
-pub(crate) struct SessionSetup {
+pub struct SessionSetup {
     /// The replay as `namespace/name`.
-    pub(crate) replay: String,
-    pub(crate) topic: Arc<DeadLetterTopic>,
-    pub(crate) context: Arc<dyn TopicContext>,
-    pub(crate) placement: Arc<dyn RecordPlacement>,
-    pub(crate) targets: Arc<FollowedTargets>,
-    pub(crate) end_offsets: Option<EndOffsets>,
+    pub replay: String,
+    pub topic: Arc<DeadLetterTopic>,
+    pub context: Arc<dyn TopicContext>,
+    pub placement: Arc<dyn RecordPlacement>,
+    pub targets: Arc<FollowedTargets>,
+    pub end_offsets: Option<EndOffsets>,
     /// The records that it delivers and counts; `None` for all.
-    pub(crate) scope: Option<LogScope>,
-    pub(crate) has_exact_plan: bool,
+    pub scope: Option<LogScope>,
+    pub has_exact_plan: bool,
     /// Shared by all sessions of a run. The plan lacks the id of a ledger that the run creates.
-    pub(crate) first_ledger_id: Arc<OnceLock<String>>,
+    pub first_ledger_id: Arc<OnceLock<String>>,
 }
 
-pub(crate) struct KafkaSession {
+pub struct KafkaSession {
     setup: SessionSetup,
     publisher: TargetPublisher,
     ledger_producer: RecordProducer,
@@ -59,7 +59,7 @@ pub(crate) struct KafkaSession {
 }
 
 impl KafkaSession {
-    pub(crate) async fn connect(
+    pub async fn connect(
         setup: SessionSetup,
         output: SessionOutput,
     ) -> Result<Arc<dyn TransferSession>, BrokerError> {

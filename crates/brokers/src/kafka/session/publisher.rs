@@ -10,19 +10,19 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::ready;
 use parking_lot::Mutex;
+use redrive_dead_letter::kafka::partitioning::partition_of_key;
+use redrive_dead_letter::kafka::record::NewRecord;
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::Tag;
-use redrive_replay::kafka::partitioning::partition_of_key;
-use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::{CopyId, FirstCopy, FirstCopyStep};
-use redrive_replay::message::Outgoing;
 use redrive_replay::results::progress::MAX_JOB_TIME;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
-use crate::brokers::interface::ScanError;
-use crate::brokers::kafka::client::{ProduceError, RecordProducer};
-use crate::brokers::kafka::target_consumers::{FollowedTargets, READ_INTERVAL, TargetConsumers};
-use crate::brokers::log_session::{LogAnswer, PendingAnswer};
+use crate::interface::ScanError;
+use crate::kafka::client::{ProduceError, RecordProducer};
+use crate::kafka::target_consumers::{FollowedTargets, READ_INTERVAL, TargetConsumers};
+use crate::log_session::{LogAnswer, PendingAnswer};
 
 /// A healthy consumer starts and commits within this time. After it, the run reports its wait, before the replay guard
 /// would report a less specific one.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redrive_replay::nats::format::check_name;
+use redrive_dead_letter::nats::format::check_name;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

@@ -20,9 +20,9 @@ use tokio_util::task::AbortOnDropHandle;
 use super::errors::{NatsError, NatsErrorKind, printable};
 use super::handshake;
 use super::signals::{DenialWatch, NatsConnectionEnd, NatsSignals, SubjectUse};
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::endpoint::NatsEndpoint;
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
+use crate::nats::endpoint::NatsEndpoint;
 
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// A violation names only the subject, and can overtake the answer to an earlier request that was still permitted.

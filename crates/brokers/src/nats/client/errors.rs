@@ -2,19 +2,19 @@
 
 use serde::Deserialize;
 
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::interface::{BrokerError, ReplyCode};
 
 const MAX_REASON_LENGTH: usize = 500;
 
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{error}")]
-pub(crate) struct NatsError {
-    pub(crate) kind: NatsErrorKind,
-    pub(crate) error: BrokerError,
+pub struct NatsError {
+    pub kind: NatsErrorKind,
+    pub error: BrokerError,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NatsErrorKind {
+pub enum NatsErrorKind {
     /// Nothing was sent.
     NotConnected,
     /// No readable answer arrived. Only after this kind, a write may have taken effect.
@@ -47,7 +47,7 @@ impl NatsErrorKind {
         NatsError { kind: self, error }
     }
 
-    pub(in crate::brokers::nats) fn because(self, action: &str, reason: &str) -> NatsError {
+    pub(in crate::nats) fn because(self, action: &str, reason: &str) -> NatsError {
         self.with_code(action, None, reason)
     }
 

@@ -13,20 +13,20 @@ use async_nats::{AuthError, Client, ConnectError, ConnectErrorKind, ConnectOptio
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use nkeys::KeyPair;
-use redrive_replay::nats::format::NatsVersion;
+use redrive_dead_letter::nats::format::NatsVersion;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::time::{sleep, timeout};
 
 use super::signals::NatsSignals;
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::dial::{allowed_addresses, connect_error};
-use crate::brokers::interface::{BrokerError, RefusedLogin};
-use crate::brokers::nats::credentials::NatsCredentials;
-use crate::brokers::nats::endpoint::NatsEndpoint;
-use crate::brokers::rabbitmq::connection::BrokerAddress;
-use crate::brokers::rabbitmq::tls;
+use crate::address_guard::AddressGuard;
+use crate::dial::{allowed_addresses, connect_error};
+use crate::interface::{BrokerError, RefusedLogin};
+use crate::nats::credentials::NatsCredentials;
+use crate::nats::endpoint::NatsEndpoint;
+use crate::rabbitmq::connection::BrokerAddress;
+use crate::rabbitmq::tls;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay between the starts of two attempts, so that a silent server does not block the others.

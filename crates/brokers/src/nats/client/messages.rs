@@ -2,7 +2,7 @@
 
 use async_nats::{HeaderMap, HeaderName, HeaderValue};
 use futures::future::BoxFuture;
-use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage, StoredMessage, is_literal_subject};
+use redrive_dead_letter::nats::format::{NatsHeaders, NewStreamMessage, StoredMessage, is_literal_subject};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -19,12 +19,12 @@ pub(crate) type PendingAck = BoxFuture<'static, Result<PublishAck, NatsError>>;
 
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct PublishAck {
-    pub(crate) stream: String,
+    pub stream: String,
     #[serde(rename = "seq")]
-    pub(crate) sequence: u64,
+    pub sequence: u64,
     /// The stream has dropped the message, because it knows its `Nats-Msg-Id`.
     #[serde(default)]
-    pub(crate) duplicate: bool,
+    pub duplicate: bool,
 }
 
 #[derive(Deserialize)]

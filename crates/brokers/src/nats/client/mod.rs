@@ -16,7 +16,7 @@ mod subscription;
 use std::fmt;
 use std::sync::Arc;
 
-use redrive_replay::nats::format::NatsVersion;
+use redrive_dead_letter::nats::format::NatsVersion;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -24,7 +24,7 @@ use self::connection::NatsConnection;
 pub(crate) use self::errors::{NatsError, NatsErrorKind};
 pub(crate) use self::messages::{PendingAck, PublishAck};
 use super::endpoint::NatsEndpoint;
-use crate::brokers::address_guard::AddressGuard;
+use crate::address_guard::AddressGuard;
 
 /// Clones share one connection. The first call opens it, and so does the first call after its loss.
 #[derive(Clone)]

@@ -1,13 +1,13 @@
 use async_nats::ConnectOptions;
 use futures::StreamExt as _;
-use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage};
+use redrive_dead_letter::nats::format::{NatsHeaders, NewStreamMessage};
 use redrive_testkit::nats::{Nats, NatsTrio, Server};
 use serde_json::json;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 fn message(subject: &str, bytes: usize) -> NewStreamMessage {
     NewStreamMessage { subject: subject.to_owned(), headers: NatsHeaders::default(), body: vec![b'x'; bytes] }

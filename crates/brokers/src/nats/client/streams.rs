@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::nats::format::{AccountInfo, ConsumerInfo, StreamConfig, StreamInfo};
+use redrive_dead_letter::nats::format::{AccountInfo, ConsumerInfo, StreamConfig, StreamInfo};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -17,9 +17,9 @@ const MAX_LISTED: usize = 100_000;
 const LIST_STREAMS: &str = "list the streams";
 
 pub(crate) struct PartialList<T> {
-    pub(crate) entries: Vec<T>,
+    pub entries: Vec<T>,
     /// The names of those that are offline, or have no leader.
-    pub(crate) offline: Vec<String>,
+    pub offline: Vec<String>,
 }
 
 impl<T> PartialList<T> {

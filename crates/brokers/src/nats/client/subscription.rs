@@ -14,7 +14,7 @@ use super::signals::{DenialWatch, NatsConnectionEnd, SubjectUse};
 const ACTION: &str = "receive messages";
 
 pub(crate) struct NatsDelivery {
-    pub(crate) body: Bytes,
+    pub body: Bytes,
 }
 
 /// Its buffer is bounded, and drops the messages that don't fit.

@@ -1,13 +1,13 @@
 //! Compares a consumer's oldest unfinished message with the oldest copy of `keepTerminated`.
 
+use redrive_dead_letter::nats::format::desired::{StreamRole, captures_republished, republishes_to_redrive};
+use redrive_dead_letter::nats::format::{ConsumerInfo, NatsTime, StreamRetention};
 use redrive_replay::nats::backlog::{ConsumerBacklog, backlog_start, unknown_backlog_finding};
-use redrive_replay::nats::format::desired::{StreamRole, captures_republished, republishes_to_redrive};
-use redrive_replay::nats::format::{ConsumerInfo, NatsTime, StreamRetention};
 use redrive_topology::finding::Finding;
 
 use super::republished::RepublishedStream;
-use crate::brokers::nats::client::NatsError;
-use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::nats::client::NatsError;
+use crate::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
 /// Sends no request unless the pipeline depends on the copies, and its consumer has unfinished messages.
 pub(super) async fn check_backlog(

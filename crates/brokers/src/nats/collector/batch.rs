@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt};
-use redrive_replay::nats::format::desired::{DUPLICATE_WINDOW, StreamRole};
-use redrive_replay::nats::format::ledger::{AdvisoryCursor, HandledFailures};
-use redrive_replay::nats::format::{Advisory, NatsHeaders, NatsTime, StoredMessage};
+use redrive_dead_letter::nats::format::desired::{DUPLICATE_WINDOW, StreamRole};
+use redrive_dead_letter::nats::format::{Advisory, NatsHeaders, NatsTime, StoredMessage};
+use redrive_replay::nats::ledger::{AdvisoryCursor, HandledFailures};
 
-use super::history::FailureHistory;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+use super::failure_cache::FailureCache;
+use crate::interface::BrokerError;
+use crate::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
 /// Limits the advisories of a batch, and the copies that wait for a confirmation.
 pub(super) const MAX_HELD_BYTES: usize = 2 << 20;
@@ -52,7 +52,7 @@ impl AdvisoryBatch {
     pub(super) async fn read(
         streams: PipelineStreams<'_>,
         snapshot: &StreamsSnapshot,
-        history: &FailureHistory,
+        history: &FailureCache,
         start: AdvisoryCursor,
     ) -> Result<Self, BrokerError> {
         let stream = snapshot.marked(StreamRole::Advisories)?;
@@ -107,7 +107,7 @@ fn source_sequence(message: &StoredMessage) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use redrive_replay::nats::format::AdvisoryKind;
+    use redrive_dead_letter::nats::format::AdvisoryKind;
 
     use super::*;
 

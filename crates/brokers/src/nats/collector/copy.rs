@@ -4,15 +4,15 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
-use redrive_replay::nats::format::desired::{DUPLICATE_WINDOW, StreamRole};
-use redrive_replay::nats::format::ledger::{CollectionOutcome, CollectorEntry, SourceIdentity};
-use redrive_replay::nats::format::{Advisory, AdvisoryKind, NatsTime, NatsVersion, NewStreamMessage};
+use redrive_dead_letter::nats::format::desired::{DUPLICATE_WINDOW, StreamRole};
+use redrive_dead_letter::nats::format::{Advisory, AdvisoryKind, NatsTime, NatsVersion, NewStreamMessage};
+use redrive_replay::nats::ledger::{CollectionOutcome, CollectorEntry, SourceIdentity};
 
 use super::batch::{MAX_HELD_BYTES, ReportedFailure, parallel_reads};
 use super::recent::{RecentLookup, RecentMessages};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::client::{NatsError, NatsErrorKind, PendingAck};
-use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::interface::BrokerError;
+use crate::nats::client::{NatsError, NatsErrorKind, PendingAck};
+use crate::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
 /// A shorter duplicate window would leave no time for a batch. A repeated dead letter is the lesser harm.
 /// With a shorter window, a slow collector can therefore copy a message again that was just replayed.

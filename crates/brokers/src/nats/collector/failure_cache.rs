@@ -3,24 +3,24 @@
 use std::collections::VecDeque;
 
 use futures::{StreamExt, TryStreamExt};
-use redrive_replay::nats::format::desired::LEDGER_ENTRIES;
-use redrive_replay::nats::format::ledger::{HandledFailures, SourceIdentity};
-use redrive_replay::nats::format::{Advisory, NatsTime, StreamInfo};
+use redrive_dead_letter::nats::format::desired::LEDGER_ENTRIES;
+use redrive_dead_letter::nats::format::{Advisory, NatsTime, StreamInfo};
+use redrive_replay::nats::ledger::{HandledFailures, SourceIdentity};
 
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::streams::snapshot::PipelineStreams;
+use crate::interface::BrokerError;
+use crate::nats::streams::snapshot::PipelineStreams;
 
 const PARALLEL_ENTRY_READS: usize = 64;
 
 #[derive(Default)]
-pub(super) struct FailureHistory {
+pub(super) struct FailureCache {
     ledger_created: NatsTime,
     last_sequence: u64,
     /// The newest first.
     entries: VecDeque<HandledFailures>,
 }
 
-impl FailureHistory {
+impl FailureCache {
     pub(super) async fn update(
         &mut self,
         streams: PipelineStreams<'_>,

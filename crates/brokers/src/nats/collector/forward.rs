@@ -7,13 +7,13 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
-use redrive_replay::nats::format::desired::forwarding_subject;
-use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage};
+use redrive_dead_letter::nats::format::desired::forwarding_subject;
+use redrive_dead_letter::nats::format::{NatsHeaders, NewStreamMessage};
 use tokio::sync::Notify;
 
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::client::NatsErrorKind;
-use crate::brokers::nats::streams::snapshot::PipelineStreams;
+use crate::interface::BrokerError;
+use crate::nats::client::NatsErrorKind;
+use crate::nats::streams::snapshot::PipelineStreams;
 
 const MAX_BUFFERED_BYTES: usize = 12 << 20;
 const MAX_MESSAGE_BYTES: usize = 32 << 10;

@@ -6,12 +6,12 @@
 
 use std::time::{Duration, Instant};
 
-use redrive_replay::nats::format::{Advisory, ConsumerInfo, NewStreamMessage};
+use redrive_dead_letter::nats::format::{Advisory, ConsumerInfo, NewStreamMessage};
 use serde_json::json;
 
 use super::forward::{AdvisoryBuffer, publish_advisories};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::interface::BrokerError;
+use crate::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
 /// A search reads each message, and delays the collection of new failures.
 const MAX_SEARCHED_MESSAGES: u64 = 100_000;

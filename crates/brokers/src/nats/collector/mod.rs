@@ -12,8 +12,8 @@
 mod backlog;
 mod batch;
 mod copy;
+mod failure_cache;
 mod forward;
-mod history;
 mod missed;
 #[cfg(test)]
 #[cfg(feature = "service-tests")]
@@ -27,9 +27,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use redrive_replay::nats::format::ConsumerName;
-use redrive_replay::nats::format::desired::{StreamRole, captures_republished, keeps_terminated};
-use redrive_replay::nats::format::ledger::bound_missed;
+use redrive_dead_letter::nats::format::ConsumerName;
+use redrive_dead_letter::nats::format::desired::{StreamRole, captures_republished, keeps_terminated};
+use redrive_replay::nats::ledger::bound_missed;
 use redrive_replay::nats::losses::{
     KeepTerminated, check_size, check_version, loss_findings, weigh_by_losses,
 };
@@ -40,14 +40,14 @@ use tokio::sync::{Mutex, Notify};
 use self::backlog::check_backlog;
 use self::pass::CollectorPass;
 use super::client::NatsClient;
-use super::streams::declaration::{StreamPlan, write_change};
+use super::streams::declaration::{StreamChanges, write_change};
 use super::streams::deletion::{delete_streams, reopen};
 use super::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction,
     StreamComparison, StreamDeletion, StreamDeletionMode,
 };
-use crate::ops::term::Term;
+use crate::term::Term;
 
 /// The time between passes while the subscription reports no failure.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -94,8 +94,8 @@ async fn read_plan(
     streams: PipelineStreams<'_>,
     snapshot: &StreamsSnapshot,
     spec: &CollectorSpec,
-) -> Result<StreamPlan, BrokerError> {
-    let mut plan = StreamPlan::read(streams, snapshot, spec).await?;
+) -> Result<StreamChanges, BrokerError> {
+    let mut plan = StreamChanges::read(streams, snapshot, spec).await?;
     if spec.keep_terminated {
         plan.comparison.findings.extend(check_backlog(streams, snapshot).await);
     }
@@ -134,7 +134,7 @@ impl DeadLetterCollector for NatsCollector {
                 }
                 snapshot = streams.read().await?;
             }
-            let StreamPlan { mut comparison, configs, .. } = read_plan(streams, &snapshot, spec).await?;
+            let StreamChanges { mut comparison, configs, .. } = read_plan(streams, &snapshot, spec).await?;
             for (mut change, config) in std::mem::take(&mut comparison.changes).into_iter().zip(configs) {
                 // The stream of recent messages can have the only copy of a failed message.
                 if change.action == StreamAction::Delete && !matches!(self.run_pass(streams).await, Ok(None))

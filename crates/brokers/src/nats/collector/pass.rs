@@ -3,21 +3,21 @@
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
-use redrive_replay::nats::format::desired::{StreamRole, ledger_subject, lossy_settings};
-use redrive_replay::nats::format::ledger::CollectorEntry;
-use redrive_replay::nats::format::{ConsumerAckPolicy, ConsumerName, NatsHeaders, NewStreamMessage};
+use redrive_dead_letter::nats::format::desired::{StreamRole, ledger_subject, lossy_settings};
+use redrive_dead_letter::nats::format::{ConsumerAckPolicy, ConsumerName, NatsHeaders, NewStreamMessage};
+use redrive_replay::nats::ledger::CollectorEntry;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use serde_json::json;
 
 use super::batch::AdvisoryBatch;
 use super::copy::{BatchCopier, BatchInterruption};
-use super::history::FailureHistory;
+use super::failure_cache::FailureCache;
 use super::missed::MissedSearch;
 use super::recent::RecentMessages;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::client::NatsErrorKind;
-use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::interface::BrokerError;
+use crate::nats::client::NatsErrorKind;
+use crate::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// If two collectors acknowledge the same message, a replicated consumer answers only the later one. The other
@@ -29,7 +29,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Its fields only save reads in the next pass.
 #[derive(Default)]
 pub(super) struct CollectorPass {
-    history: FailureHistory,
+    history: FailureCache,
     search: MissedSearch,
 }
 

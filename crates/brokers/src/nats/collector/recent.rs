@@ -5,15 +5,15 @@ use std::sync::atomic::AtomicI64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use redrive_dead_letter::nats::format::desired::{StreamRole, captures_republished, republishes_to_redrive};
+use redrive_dead_letter::nats::format::{Advisory, StoredMessage, StreamInfo};
 use redrive_replay::nats::backlog::MAX_REPUBLISH_LAG;
-use redrive_replay::nats::format::desired::{StreamRole, captures_republished, republishes_to_redrive};
-use redrive_replay::nats::format::ledger::SourceIdentity;
-use redrive_replay::nats::format::rewinds::SourceRewinds;
-use redrive_replay::nats::format::{Advisory, StoredMessage, StreamInfo};
+use redrive_replay::nats::ledger::SourceIdentity;
+use redrive_replay::nats::rewinds::SourceRewinds;
 
 use super::republished::RepublishedStream;
-use crate::brokers::nats::client::NatsError;
-use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::nats::client::NatsError;
+use crate::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
 pub(super) enum RecentLookup {
     Found(StoredMessage),

@@ -1,11 +1,11 @@
 //! Reads the messages that the application's stream has republished for `keepTerminated`.
 
 use futures::future::try_join_all;
-use redrive_replay::nats::format::rewinds::{RepublishedMessage, SourceRewinds};
-use redrive_replay::nats::format::{NatsTime, StoredMessage, StreamInfo};
+use redrive_dead_letter::nats::format::{NatsTime, StoredMessage, StreamInfo};
+use redrive_replay::nats::rewinds::{RepublishedMessage, SourceRewinds};
 
 use super::batch::parallel_reads;
-use crate::brokers::nats::client::{NatsClient, NatsError};
+use crate::nats::client::{NatsClient, NatsError};
 
 #[derive(Clone, Copy)]
 pub(super) struct RepublishedStream<'a> {

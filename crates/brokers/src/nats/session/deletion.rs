@@ -4,13 +4,13 @@
 //! A message is therefore purged by its unique subject, which is safe however late the request arrives.
 
 use futures::future::try_join_all;
-use redrive_replay::nats::format::{DeadLetterAuthor, NatsTime, StoredMessage};
+use redrive_dead_letter::nats::format::{DeadLetterAuthor, NatsTime, StoredMessage};
 
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::claim::StreamClaim;
-use crate::brokers::nats::client::NatsError;
-use crate::brokers::nats::dead_letters::DeadLetterStream;
-use crate::brokers::nats::reader::max_parallel_reads;
+use crate::interface::BrokerError;
+use crate::nats::claim::StreamClaim;
+use crate::nats::client::NatsError;
+use crate::nats::dead_letters::DeadLetterStream;
+use crate::nats::reader::max_parallel_reads;
 
 pub(super) struct StreamEntry {
     pub(super) sequence: u64,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::nats::format::StreamState;
+use redrive_dead_letter::nats::format::StreamState;
 
 #[derive(Default)]
 pub(super) struct DeliveredSequences {

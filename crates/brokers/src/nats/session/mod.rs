@@ -13,8 +13,8 @@ use std::time::Duration;
 use futures::TryFutureExt;
 use futures::future::{BoxFuture, ready};
 use parking_lot::Mutex;
+use redrive_dead_letter::nats::format::{ConsumerInfo, ConsumerName, StoredMessage};
 use redrive_replay::engine::Tag;
-use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StoredMessage};
 use redrive_replay::plan::settings::RunSettings;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::sleep;
@@ -27,10 +27,10 @@ use super::collector::NatsCollector;
 use super::dead_letters::DeadLetterStream;
 use super::queue::NatsQueue;
 use super::reader::SequenceReader;
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError, SessionOutput, TransferSession,
 };
-use crate::brokers::log_session::{DeadLetterLog, LogBatch, LogSession, POLL_INTERVAL, PendingAnswer};
+use crate::log_session::{DeadLetterLog, LogBatch, LogSession, POLL_INTERVAL, PendingAnswer};
 
 /// What all sessions of a run share.
 #[derive(Clone)]

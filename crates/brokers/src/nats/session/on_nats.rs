@@ -1,19 +1,18 @@
 //! Claims, counts and deletions on a real server.
 
+mod fixture;
+
 use futures::{FutureExt, StreamExt};
 use redrive_testkit::nats::{NatsTrio, TestMessage};
 use serde_json::json;
 
+use self::fixture::{BillingQueue, DLQ_STREAM, QUEUE};
 use super::*;
-use crate::brokers::interface::{AppendedMessage, QueueWriter};
-use crate::brokers::nats::writer::NatsWriter;
-use crate::internal_tests::harness::{BrokerFixture, NatsFixture, orders};
+use crate::interface::{AppendedMessage, QueueWriter};
+use crate::nats::writer::NatsWriter;
 
-const DLQ_STREAM: &str = NatsFixture::DLQ_STREAM;
-
-fn new_session(fixture: &NatsFixture, replay: &str) -> NatsSession {
-    let client = NatsClient::for_test(&fixture.nats.url());
-    let stream = DeadLetterStream::of_queue(&NatsCollector::new(client), fixture.dlq_name()).unwrap();
+fn new_session(fixture: &BillingQueue, replay: &str) -> NatsSession {
+    let stream = DeadLetterStream::of_queue(&fixture.collector(), QUEUE).unwrap();
     NatsSession::new(NatsSessionSetup {
         target: stream.consumer.clone(),
         stream,
@@ -32,7 +31,7 @@ async fn deliver(session: &NatsSession, claim: &StreamClaim, count: usize) -> Ve
     entries
 }
 
-async fn delete_directly(fixture: &NatsFixture, sequence: u64) {
+async fn delete_directly(fixture: &BillingQueue, sequence: u64) {
     fixture
         .nats
         .api(&format!("STREAM.MSG.DELETE.{DLQ_STREAM}"), json!({"seq": sequence, "no_erase": true}))
@@ -53,7 +52,7 @@ async fn hold_claim(session: NatsSession) -> ScanError {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_of_two_simultaneous_claims_on_three_nodes_is_refused_with_the_holders_name() {
     let trio = NatsTrio::start().await;
-    let fixture = NatsFixture::declare(trio.nodes[0].clone(), 3).await;
+    let fixture = BillingQueue::declare(trio.nodes[0].clone(), 3).await;
 
     let (error, holder) = tokio::select! {
         error = hold_claim(new_session(&fixture, "shop/first")) => (error, "shop/second"),
@@ -66,8 +65,8 @@ async fn one_of_two_simultaneous_claims_on_three_nodes_is_refused_with_the_holde
 
 #[tokio::test(flavor = "multi_thread")]
 async fn silent_claim_on_a_full_queue_expires_and_its_holder_can_change_nothing() {
-    let fixture = NatsFixture::new().await;
-    fixture.dead_letter(orders(0..3)).await;
+    let fixture = BillingQueue::new().await;
+    fixture.dead_letter(0..3).await;
     fixture.nats.update_stream(DLQ_STREAM, json!({"max_msgs": 3})).await;
     let frozen = new_session(&fixture, "frozen");
     let expired = frozen.take_claim(Duration::ZERO).await.unwrap();
@@ -84,15 +83,15 @@ async fn silent_claim_on_a_full_queue_expires_and_its_holder_can_change_nothing(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn recreated_queue_keeps_its_messages_even_if_the_claim_was_checked_before() {
-    let fixture = NatsFixture::new().await;
-    fixture.dead_letter(orders(0..3)).await;
+    let fixture = BillingQueue::new().await;
+    fixture.dead_letter(0..3).await;
     let session = new_session(&fixture, "replay");
     let claim = session.take_claim(Duration::ZERO).await.unwrap();
     let entries = deliver(&session, &claim, 3).await;
     let config = fixture.nats.stream_info(DLQ_STREAM).await["config"].take();
     fixture.nats.delete_stream(DLQ_STREAM).await;
     fixture.nats.create_stream(DLQ_STREAM, config).await;
-    fixture.dead_letter(orders(3..8)).await;
+    fixture.dead_letter(3..8).await;
 
     entries[0].delete(&session.setup.stream).await.unwrap();
     session.settle(&claim, entries).await.unwrap_err();
@@ -106,7 +105,7 @@ async fn recreated_queue_keeps_its_messages_even_if_the_claim_was_checked_before
 #[case::with_the_same_sequences(true)]
 #[tokio::test(flavor = "multi_thread")]
 async fn late_deletion_of_a_copy_with_a_reused_id_spares_a_recreated_queue(#[case] repeats_sequences: bool) {
-    let fixture = NatsFixture::new().await;
+    let fixture = BillingQueue::new().await;
     let own_copy = |body: &str| [TestMessage::new("redrive.dlq.ORDERS.billing.failed.1.on.orders", body)];
     fixture.nats.publish(&own_copy("replayed")).await;
     let session = new_session(&fixture, "replay");
@@ -126,7 +125,7 @@ async fn late_deletion_of_a_copy_with_a_reused_id_spares_a_recreated_queue(#[cas
     assert_eq!(fixture.nats.count(DLQ_STREAM).await, 1);
 }
 
-async fn add_dead_letter(fixture: &NatsFixture, writer: &str, id: &str) {
+async fn add_dead_letter(fixture: &BillingQueue, writer: &str, id: &str) {
     let subject = format!("redrive.dlq.ORDERS.billing.failed.{id}.on.orders");
     if writer == "consumer" {
         fixture.nats.publish(&[TestMessage::new(&subject, "body")]).await;
@@ -145,7 +144,7 @@ async fn add_dead_letter(fixture: &NatsFixture, writer: &str, id: &str) {
 async fn delayed_requests_of_a_deletion_spare_a_queue_from_a_backup(
     #[values("consumer", "restore")] writer: &str,
 ) {
-    let fixture = NatsFixture::new().await;
+    let fixture = BillingQueue::new().await;
     let backup = fixture.nats.back_up(DLQ_STREAM).await;
     add_dead_letter(&fixture, writer, "first").await;
     let session = new_session(&fixture, "replay");
@@ -168,7 +167,7 @@ async fn delayed_requests_of_a_deletion_spare_a_queue_from_a_backup(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copy_without_an_id_is_not_confirmed() {
-    let fixture = NatsFixture::new().await;
+    let fixture = BillingQueue::new().await;
     let subject = "redrive.dlq.ORDERS.billing.failed.orders.eu.created";
 
     fixture.nats.jetstream.publish(subject, "body".into()).await.unwrap().await.unwrap_err();
@@ -176,8 +175,8 @@ async fn copy_without_an_id_is_not_confirmed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pass_skips_gaps_and_does_not_end_early_if_another_client_deletes_its_messages() {
-    let fixture = NatsFixture::new().await;
-    fixture.dead_letter(orders(0..300)).await;
+    let fixture = BillingQueue::new().await;
+    fixture.dead_letter(0..300).await;
     let first = fixture.nats.initial_sequence(DLQ_STREAM).await;
     let kept = [1, 2, 4, 199, 298].map(|position| first + position);
     for sequence in (first..first + 300).filter(|sequence| !kept.contains(sequence)) {
@@ -199,7 +198,7 @@ async fn pass_skips_gaps_and_does_not_end_early_if_another_client_deletes_its_me
 
 #[tokio::test]
 async fn deletion_that_was_frozen_during_a_restore_checks_its_message_again() {
-    let fixture = NatsFixture::new().await;
+    let fixture = BillingQueue::new().await;
     add_dead_letter(&fixture, "consumer", "reused").await;
     let session = new_session(&fixture, "replay");
     let claim = session.take_claim(Duration::ZERO).await.unwrap();

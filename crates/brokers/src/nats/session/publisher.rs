@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::ready;
-use redrive_replay::message::Outgoing;
-use redrive_replay::nats::format::{ConsumerInfo, NewStreamMessage};
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::nats::format::{ConsumerInfo, NewStreamMessage};
 
 use super::NatsSessionSetup;
-use crate::brokers::interface::{BrokerError, PendingPublish, ScanError};
-use crate::brokers::log_session::{LogAnswer, PendingAnswer};
-use crate::brokers::nats::client::{NatsError, NatsErrorKind, PublishAck};
+use crate::interface::{BrokerError, PendingPublish, ScanError};
+use crate::log_session::{LogAnswer, PendingAnswer};
+use crate::nats::client::{NatsError, NatsErrorKind, PublishAck};
 
 /// An interest stream confirms and drops a message that no consumer wants, so such a message is not sent.
 pub(super) async fn start_publish(
@@ -80,7 +80,7 @@ fn check_answer(
 mod tests {
     use std::sync::atomic::AtomicBool;
 
-    use redrive_replay::message::{MessageOrigin, Properties};
+    use redrive_dead_letter::message::{MessageOrigin, Properties};
 
     use super::*;
 

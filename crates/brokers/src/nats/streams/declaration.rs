@@ -1,27 +1,27 @@
 //! Compares a pipeline's streams with its spec, and writes the differences.
 
-use redrive_replay::nats::format::desired::{
+use redrive_dead_letter::nats::format::desired::{
     DesiredStreams, StreamRole, differing_settings, disconnect_recent, immutable_setting, stream_names,
 };
-use redrive_replay::nats::format::{StreamConfig, StreamInfo, StreamRetention};
+use redrive_dead_letter::nats::format::{StreamConfig, StreamInfo, StreamRetention};
 use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::sizes::{create_within_share, limit_fitted, read_account, read_room};
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison, StreamReservation,
 };
 
 #[derive(Default)]
-pub(crate) struct StreamPlan {
-    pub(crate) comparison: StreamComparison,
+pub(crate) struct StreamChanges {
+    pub comparison: StreamComparison,
     /// One for each change of the comparison.
-    pub(crate) configs: Vec<StreamConfig>,
+    pub configs: Vec<StreamConfig>,
 }
 
-impl StreamPlan {
+impl StreamChanges {
     pub(crate) async fn read(
         streams: PipelineStreams<'_>,
         snapshot: &StreamsSnapshot,

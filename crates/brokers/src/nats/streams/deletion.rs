@@ -1,11 +1,11 @@
 //! Deletes a pipeline's streams. The server has no conditional delete, so the DLQ is closed before its last count.
 
-use redrive_replay::nats::format::desired::StreamRole;
-use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage, StreamConfig};
+use redrive_dead_letter::nats::format::desired::StreamRole;
+use redrive_dead_letter::nats::format::{NatsHeaders, NewStreamMessage, StreamConfig};
 
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::brokers::interface::{BrokerError, StreamDeletion, StreamDeletionMode};
-use crate::brokers::nats::client::NatsErrorKind;
+use crate::interface::{BrokerError, StreamDeletion, StreamDeletionMode};
+use crate::nats::client::NatsErrorKind;
 
 /// The DLQ is last, so that an interrupted deletion stays visible. The advisories are first, so that one of two
 /// parallel deletions sees that the recent messages are no longer shared.

@@ -1,10 +1,10 @@
 //! Fits the sizes of Redrive's streams to the account and the server.
 
-use redrive_replay::nats::format::desired::StreamRole;
-use redrive_replay::nats::format::sizes::{MAX_LEDGER_BYTES, MIN_BYTES, StreamRoom};
-use redrive_replay::nats::format::{AccountInfo, ConsumerName, StreamConfig, StreamInfo};
+use redrive_dead_letter::nats::format::desired::StreamRole;
+use redrive_dead_letter::nats::format::sizes::{MAX_LEDGER_BYTES, MIN_BYTES, StreamRoom};
+use redrive_dead_letter::nats::format::{AccountInfo, ConsumerName, StreamConfig, StreamInfo};
 
-use crate::brokers::nats::client::{NatsClient, NatsError, NatsErrorKind};
+use crate::nats::client::{NatsClient, NatsError, NatsErrorKind};
 
 const MORE_THAN_ANY_DISK: u64 = 1 << 60;
 

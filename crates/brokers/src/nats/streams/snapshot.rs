@@ -2,30 +2,30 @@
 
 use std::time::Instant;
 
-use redrive_replay::nats::format::desired::{OWNER_KEY, SHARED_OWNER, StreamRole, needs_recent};
-use redrive_replay::nats::format::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
-use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
+use redrive_dead_letter::nats::format::desired::{OWNER_KEY, SHARED_OWNER, StreamRole, needs_recent};
+use redrive_dead_letter::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
+use redrive_replay::nats::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
-use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::client::{NatsClient, NatsError, NatsErrorKind};
-use crate::ops::term::Term;
+use crate::interface::BrokerError;
+use crate::nats::client::{NatsClient, NatsError, NatsErrorKind};
+use crate::term::Term;
 
 /// The access to the streams of one pipeline.
 #[derive(Clone, Copy)]
 pub(crate) struct PipelineStreams<'a> {
-    pub(crate) client: &'a NatsClient,
-    pub(crate) name: &'a ConsumerName,
-    pub(crate) term: &'a Term,
+    pub client: &'a NatsClient,
+    pub name: &'a ConsumerName,
+    pub term: &'a Term,
 }
 
 pub(crate) struct StreamsSnapshot {
     name: ConsumerName,
-    pub(crate) started: Instant,
-    pub(crate) source: Option<StreamInfo>,
-    pub(crate) consumer: Option<ConsumerInfo>,
-    pub(crate) last_entry: CollectorEntry,
+    pub started: Instant,
+    pub source: Option<StreamInfo>,
+    pub consumer: Option<ConsumerInfo>,
+    pub last_entry: CollectorEntry,
     ledger: Option<StreamInfo>,
     dead_letters: Option<StreamInfo>,
     advisories: Option<StreamInfo>,

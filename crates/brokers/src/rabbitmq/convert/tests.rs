@@ -137,7 +137,7 @@ fn computed_header_frame_size_equals_the_encoded_size() {
     for whole in [full(), Properties::default()] {
         let basic = to_properties(whole.clone()).unwrap();
         let (sent, _) = gen_properties(&basic)(Vec::new().into()).unwrap().into_inner();
-        assert_eq!(redrive_replay::message::size::header_frame(&whole), AROUND + sent.len());
+        assert_eq!(redrive_dead_letter::message::size::header_frame(&whole), AROUND + sent.len());
     }
 }
 

@@ -17,13 +17,13 @@ use std::task::{Context, Poll, Wake, Waker};
 use lapin::Confirmation;
 use lapin::message::BasicReturnMessage;
 use parking_lot::Mutex;
-use redrive_replay::message::HeaderValue;
+use redrive_dead_letter::message::HeaderValue;
 use tokio::sync::Notify;
 
-use crate::brokers::rabbitmq::convert;
+use crate::rabbitmq::convert;
 
 /// The header by which a return is matched.
-const REPLAY_ID: &str = redrive_replay::dead_letter::rewrite::header::ID;
+const REPLAY_ID: &str = redrive_dead_letter::rewrite::header::ID;
 
 /// The result of a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

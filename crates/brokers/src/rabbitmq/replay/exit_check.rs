@@ -7,7 +7,7 @@ use redrive_replay::exits::{QueueDepths, RunDepth, TargetPermit};
 use tokio::sync::OnceCell;
 
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::{BrokerError, CountedQueue, TransferSession};
+use crate::interface::{BrokerError, CountedQueue, TransferSession};
 
 pub(super) struct ExitCheck {
     pub(super) watch: TargetWatch,

@@ -12,9 +12,9 @@ pub(super) use redrive_topology::names::replay_lock as name;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::{BrokerError, LockPolicy, OpenOptions};
-use crate::brokers::rabbitmq::http::REQUEST_TIMEOUT;
-use crate::brokers::rabbitmq::{Endpoint, Management, amqp};
+use crate::interface::{BrokerError, LockPolicy, OpenOptions};
+use crate::rabbitmq::http::REQUEST_TIMEOUT;
+use crate::rabbitmq::{Endpoint, Management, amqp};
 
 /// The reply code if the queue is exclusive to another connection.
 const RESOURCE_LOCKED: u16 = 405;

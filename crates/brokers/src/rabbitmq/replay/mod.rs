@@ -13,7 +13,7 @@ mod plan_check;
 pub mod preflight;
 mod publisher;
 mod queue_counter;
-pub(crate) mod queue_read;
+pub mod queue_read;
 mod read_check;
 mod reader;
 mod recent_acks;

@@ -8,8 +8,8 @@ use redrive_replay::plan::facts::QueueKind;
 use redrive_topology::observed::Totals;
 
 use super::preflight::PreflightReader;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::amqp;
+use crate::interface::BrokerError;
+use crate::rabbitmq::amqp;
 
 impl PreflightReader<'_> {
     /// The caller must hold no message of the queue.

@@ -8,8 +8,8 @@ use super::channels::Channels;
 use super::queue_counter::{COUNT_INTERVAL, QueueCounter};
 use super::replayed_queue::ReplayedQueue;
 use super::unproven_acks::UnprovenAcks;
-use crate::brokers::interface::{BrokerError, Requeue};
-use crate::brokers::rabbitmq::amqp;
+use crate::interface::{BrokerError, Requeue};
+use crate::rabbitmq::amqp;
 
 /// How long the queue may take to elect a leader. A pod has 30 seconds to terminate.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(15);

@@ -17,8 +17,8 @@ use redrive_topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
 
 use super::preflight::{PreflightReader, TouchedObjects};
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings, ScanError};
-use crate::brokers::rabbitmq::outages;
+use crate::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings, ScanError};
+use crate::rabbitmq::outages;
 
 pub(super) struct ObjectCheck<'a> {
     reader: PreflightReader<'a>,

@@ -20,7 +20,7 @@ use redrive_topology::routes::DeadLetterRoute;
 use super::super::amqp::{self, PassiveDeclaration};
 use super::super::{Endpoint, Management, ObjectNames, ReadingConnection};
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The maximum number of exchanges that a route is followed through.
 const MAX_HOPS: usize = 16;
@@ -113,7 +113,7 @@ impl PreflightReader<'_> {
     }
 
     /// The counts of the queues that can be counted. The user needs no permission on them.
-    pub(crate) async fn depths(&self, names: BTreeSet<String>) -> Result<QueueDepths, BrokerError> {
+    pub async fn depths(&self, names: BTreeSet<String>) -> Result<QueueDepths, BrokerError> {
         let mut depths = QueueDepths::new();
         for name in names {
             let (counts, is_delayed) =

@@ -21,8 +21,8 @@ use super::reader::BATCH_DELAY;
 use super::replay_exchange::ReplayExchange;
 use super::size_limit::MessageSizeLimit;
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::{PendingPublish, Published, SessionOutput, SessionSignal};
-use crate::brokers::rabbitmq::{amqp, convert};
+use crate::interface::{PendingPublish, Published, SessionOutput, SessionSignal};
+use crate::rabbitmq::{amqp, convert};
 
 /// How long to wait for an unconfirmed publish to report why the channel was closed.
 const CLOSE_REASON_TIMEOUT: Duration = Duration::from_secs(1);

@@ -14,9 +14,9 @@ use tokio::time::{Instant, sleep};
 use super::channels::Channels;
 use super::lock;
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::{BrokerError, CountedQueue};
-use crate::brokers::rabbitmq::amqp::PassiveDeclaration;
-use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
+use crate::interface::{BrokerError, CountedQueue};
+use crate::rabbitmq::amqp::PassiveDeclaration;
+use crate::rabbitmq::{Management, ReadingConnection, amqp, convert};
 
 /// How long the broker may take to requeue the unacknowledged messages of a lost connection.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -25,7 +25,7 @@ pub(super) const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The number of ready messages, counted under the lock; 0 if the queue was deleted. Waits some seconds for the count
 /// to reach `expected`.
-pub(in crate::brokers::rabbitmq) async fn count_remaining(
+pub(in crate::rabbitmq) async fn count_remaining(
     from: &ReplayedQueue,
     management: &Management,
     expected: u64,

@@ -24,8 +24,8 @@ use tokio_util::sync::CancellationToken;
 use super::super::http::REQUEST_TIMEOUT;
 use super::super::reading::Deliveries;
 use super::super::{Endpoint, MessageSink, ReadingConnection, amqp};
-use crate::brokers::interface::{BrokerError, ScanError};
-use crate::brokers::rabbitmq::convert;
+use crate::interface::{BrokerError, ScanError};
+use crate::rabbitmq::convert;
 
 /// The number of messages in the first portion. Later portions depend on the size of the bodies.
 const FIRST_PORTION: u64 = 10;
@@ -56,7 +56,7 @@ const TRANSIT_TIME: Duration = Duration::from_millis(200);
 
 /// What to read.
 #[derive(Clone, Copy)]
-pub(crate) struct QueueRead<'a> {
+pub struct QueueRead<'a> {
     /// A connection into the vhost that nothing else uses for publishing.
     pub connection: &'a ReadingConnection,
     /// The endpoint of that connection.
@@ -114,7 +114,7 @@ impl QueueRead<'_> {
     ///
     /// # Errors
     /// [`ScanError`]; `sink` may have seen a part of the messages by then.
-    pub(crate) async fn run_counted(
+    pub async fn run_counted(
         &self,
         max_length: Option<u32>,
         sink: &mut impl MessageSink,

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use lapin::Connection;
-use redrive_replay::message::{HeaderValue, Message};
+use redrive_dead_letter::message::{HeaderValue, Message};
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::observed::Observed;
 use redrive_topology::read_safety::{
@@ -15,9 +15,9 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::ReplayedQueue;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::refusal::bounded;
-use crate::brokers::rabbitmq::{Management, ObjectNames, Overview, amqp};
+use crate::interface::BrokerError;
+use crate::rabbitmq::refusal::bounded;
+use crate::rabbitmq::{Management, ObjectNames, Overview, amqp};
 
 const COLUMNS: &str = "?columns=type,messages,message_bytes,delivery_limit,effective_policy_definition";
 
@@ -53,7 +53,7 @@ impl Management {
     ///
     /// If the queue drops messages above a size, this waits until the statistics cover the messages that it has now.
     /// The size can lag behind the count, so `needs_exact_size` always waits for one more collection.
-    pub(crate) async fn read_facts(
+    pub async fn read_facts(
         &self,
         overview: &Overview,
         ReplayedQueue { endpoint, vhost, queue, .. }: &ReplayedQueue,
@@ -108,7 +108,7 @@ impl Management {
     }
 
     /// The facts for a caller without an AMQP connection. The size can be some seconds old.
-    pub(crate) async fn current_read_facts(
+    pub async fn current_read_facts(
         &self,
         vhost: &str,
         queue: &str,

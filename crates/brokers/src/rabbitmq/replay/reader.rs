@@ -14,9 +14,9 @@ use tokio::time::sleep;
 
 use super::channels::Channels;
 use super::read_check::HighestDeliveryCount;
-use crate::brokers::interface::{ReadCommand, SessionEnded, SessionOutput};
-use crate::brokers::rabbitmq::reading::{CONSUMER_TAG_PREFIX, Deliveries};
-use crate::brokers::rabbitmq::{ReadingConnection, amqp, convert};
+use crate::interface::{ReadCommand, SessionEnded, SessionOutput};
+use crate::rabbitmq::reading::{CONSUMER_TAG_PREFIX, Deliveries};
+use crate::rabbitmq::{ReadingConnection, amqp, convert};
 
 /// The maximum number of deliveries in one batch for the classifier.
 const MAX_BATCH: usize = 128;

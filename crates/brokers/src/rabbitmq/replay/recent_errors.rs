@@ -1,16 +1,16 @@
 //! Reads the queue in which consumers leave a sample of their errors.
 
-use redrive_replay::message::Message;
+use redrive_dead_letter::message::Message;
 use redrive_topology::desired::MAX_ERROR_SAMPLES;
 use tokio_util::sync::CancellationToken;
 
 use super::lock;
 use super::queue_read::QueueRead;
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::{OpenOptions, ScanError};
-use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
+use crate::interface::{OpenOptions, ScanError};
+use crate::rabbitmq::{Management, ReadingConnection, amqp};
 
-pub(in crate::brokers::rabbitmq) async fn read(
+pub(in crate::rabbitmq) async fn read(
     errors: &ReplayedQueue,
     management: &Management,
     options: OpenOptions<'_>,

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use lapin::types::ShortString;
 use redrive_replay::settings::ReplayTarget;
 
-use crate::brokers::rabbitmq::convert;
+use crate::rabbitmq::convert;
 
 /// Shared by all connections of a run.
 #[derive(Clone, Debug)]

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use tokio::time::timeout;
 
-use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::http::REQUEST_TIMEOUT;
-use crate::brokers::rabbitmq::{Endpoint, Management, amqp};
+use crate::address_guard::AddressGuard;
+use crate::interface::BrokerError;
+use crate::rabbitmq::http::REQUEST_TIMEOUT;
+use crate::rabbitmq::{Endpoint, Management, amqp};
 
 /// A queue, and the settings for connecting to its broker.
 #[derive(Clone)]

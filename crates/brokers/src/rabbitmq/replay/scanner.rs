@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use futures::TryFutureExt;
 use futures::future::BoxFuture;
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
 use redrive_replay::inspection::fill_level::QueueUsage;
-use redrive_replay::message::Message;
 use redrive_replay::plan::facts::{QueueFacts, QueueKind};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_topology::observed::BrokerFacts;
@@ -27,11 +27,11 @@ use super::queue_read::QueueRead;
 use super::read_check::HighestDeliveryCount;
 use super::replayed_queue::ReplayedQueue;
 use super::surroundings::surroundings_of;
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, DeadLetterQueue, MAX_PEEK_BYTES, MAX_PEEK_MESSAGES, OpenOptions, PeekedMessages, PlanCheck,
     QueueState, QueueSurroundings, ReadResult, ScanError, ScanSink,
 };
-use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, outages, stream};
+use crate::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, outages, stream};
 
 /// The consumer timeout that a scan requests, if the broker supports that.
 pub(crate) const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);

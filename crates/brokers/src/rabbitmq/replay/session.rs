@@ -27,11 +27,11 @@ use super::replayed_queue::ReplayedQueue;
 use super::scanner::Scanner;
 use super::size_limit::MessageSizeLimit;
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, OpenOptions, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
-use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
+use crate::rabbitmq::{Management, ReadingConnection, amqp, convert};
 
 /// The timeout for closing a connection gracefully. After it the connection is dropped.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -56,8 +56,8 @@ pub(crate) struct SessionSettings {
     from: ReplayedQueue,
     management: Management,
     /// The consumer timeout to request, if the broker allows setting it.
-    pub(crate) consumer_timeout: Option<Duration>,
-    pub(crate) replay_exchange: Option<ReplayExchange>,
+    pub consumer_timeout: Option<Duration>,
+    pub replay_exchange: Option<ReplayExchange>,
     /// False if the queue is known to restore the positions of requeued messages.
     pub(super) appends_requeued: bool,
     pub(super) size_limit: MessageSizeLimit,

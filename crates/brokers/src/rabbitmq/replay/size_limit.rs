@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::brokers::rabbitmq::amqp;
+use crate::rabbitmq::amqp;
 
 const PRECONDITION_FAILED: u16 = 406;
 

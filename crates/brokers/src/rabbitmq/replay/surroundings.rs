@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::vhost_routes::VhostRoutes;
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::{Args, Binding, Destination, Exchange};
 use redrive_topology::names::is_auxiliary_queue;
@@ -13,8 +13,8 @@ use redrive_topology::pipeline::PipelineNames;
 use redrive_topology::routes::{DeadLetterRoute, QueueClients, follow};
 
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::{BrokerError, PipelineClaim, PipelineOwner, QueueSurroundings};
-use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
+use crate::interface::{BrokerError, PipelineClaim, PipelineOwner, QueueSurroundings};
+use crate::rabbitmq::{Management, ReadingConnection, amqp};
 
 /// The key with which `redrive replay --broker` binds `Q.return.replay`. A pipeline's binding has an empty key.
 const DIRECT_REPLAY_KEY: &str = "redrive.cli";
@@ -37,7 +37,7 @@ pub(super) fn surroundings_of(dlq: &str, observed: Observed, clients: QueueClien
 }
 
 /// Whether an operator's pipeline has declared the queue, or replays it to one of its work queues.
-pub(in crate::brokers::rabbitmq) fn has_pipeline(
+pub(in crate::rabbitmq) fn has_pipeline(
     observed: &Observed,
     policies: &PolicyIndex,
     queue: &str,
@@ -81,7 +81,7 @@ fn replay_bindings<'a>(observed: &'a Observed, queue: &str) -> impl Iterator<Ite
 
 /// Returns why the exchange can't be used. It is never deleted, because some consumers retry a message through the
 /// exchange that has delivered it.
-pub(in crate::brokers::rabbitmq) async fn declare_replay_exchange(
+pub(in crate::rabbitmq) async fn declare_replay_exchange(
     target: &ReplayedQueue,
     management: &Management,
     name: &str,

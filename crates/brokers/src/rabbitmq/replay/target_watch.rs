@@ -7,12 +7,12 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::{Mutex, MutexGuard};
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::TargetObservation;
 use redrive_replay::exits::{
     ExitQuery, OutgoingMessages, QueueDepth, QueueDepths, QueueStatistics, RouteOutages, RunDepth,
     TargetExits, TargetMonitor, TargetPermit, UnverifiedExits, VhostState, list_exits,
 };
-use redrive_replay::message::Outgoing;
 use redrive_topology::observed::BrokerFacts;
 use redrive_topology::routes::self_binding;
 use serde_json::Value;
@@ -20,9 +20,9 @@ use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::Instrument;
 
-use crate::brokers::interface::{BrokerError, ExitWatch};
-use crate::brokers::rabbitmq::Management;
-use crate::brokers::rabbitmq::management::IN_FLIGHT;
+use crate::interface::{BrokerError, ExitWatch};
+use crate::rabbitmq::Management;
+use crate::rabbitmq::management::IN_FLIGHT;
 
 const COLUMNS: &str =
     "?columns=messages,messages_unacknowledged,message_bytes,consumer_details,message_stats,delayed_retry";
@@ -287,11 +287,7 @@ fn sum_prefetch(consumers: &[Value]) -> Option<u64> {
 }
 
 impl Management {
-    pub(crate) async fn target_columns(
-        &self,
-        vhost: &str,
-        queue: &str,
-    ) -> Result<Option<Value>, BrokerError> {
+    pub async fn target_columns(&self, vhost: &str, queue: &str) -> Result<Option<Value>, BrokerError> {
         self.queue_columns(vhost, queue, COLUMNS).await
     }
 }

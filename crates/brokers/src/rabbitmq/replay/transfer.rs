@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::message::Outgoing;
 use redrive_replay::engine::TargetObservation;
 use redrive_replay::exits::{OutgoingMessages, RunDepth};
-use redrive_replay::message::Outgoing;
 use redrive_replay::plan::facts::QueueKind;
 use redrive_replay::plan::full_queue::is_safe_from_head;
 use redrive_replay::plan::settings::RunSettings;
@@ -16,11 +16,11 @@ use super::plan_check::{ObjectCheck, needs_routing_keys};
 use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
 use super::session::{Session, SessionSettings};
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CountedQueue, ExitWatch, PlanCheck, ScanError, SessionOutput, TargetCheck, TargetReport,
     Transfer, TransferFacts, TransferSession,
 };
-use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
+use crate::rabbitmq::{Management, ReadingConnection, amqp, convert};
 
 pub(crate) struct AmqpTransfer {
     facts: TransferFacts,
@@ -31,7 +31,7 @@ pub(crate) struct AmqpTransfer {
 }
 
 impl AmqpTransfer {
-    pub(in crate::brokers::rabbitmq) async fn prepare(
+    pub(in crate::rabbitmq) async fn prepare(
         from: ReplayedQueue,
         management: &Management,
         settings: &RunSettings,

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_dead_letter::vhost_routes::VhostRoutes;
 
 use super::preflight::PreflightReader;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 impl PreflightReader<'_> {
     /// `queues` with the routes of the vhost, unless Redrive has declared the DLQ.
-    pub(crate) async fn with_routes(
+    pub async fn with_routes(
         &self,
         queues: &PipelineQueues,
         dlq: &str,

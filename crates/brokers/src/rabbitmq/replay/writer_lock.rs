@@ -12,10 +12,10 @@ use super::lock;
 use super::preflight::PreflightReader;
 use super::replayed_queue::ReplayedQueue;
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::{BrokerError, ExitWatch, OpenOptions, QueueLock, QueueRoom};
-use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
+use crate::interface::{BrokerError, ExitWatch, OpenOptions, QueueLock, QueueRoom};
+use crate::rabbitmq::{Management, ReadingConnection, amqp};
 
-pub(in crate::brokers::rabbitmq) struct WriterLock {
+pub(in crate::rabbitmq) struct WriterLock {
     target: ReplayedQueue,
     management: Management,
     /// It also counts the queue, because no alarm blocks it.
@@ -24,7 +24,7 @@ pub(in crate::brokers::rabbitmq) struct WriterLock {
 }
 
 impl WriterLock {
-    pub(in crate::brokers::rabbitmq) async fn acquire(
+    pub(in crate::rabbitmq) async fn acquire(
         target: ReplayedQueue,
         management: &Management,
         options: OpenOptions<'_>,

@@ -9,7 +9,7 @@ use super::SqsClient;
 use super::call::AwsCall;
 use super::errors::{AwsError, AwsErrorKind, CallFailure, INVALID_RECEIPT};
 use super::retry::{Backoff, REQUEST_TIMEOUT, call_once};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 pub(crate) const MAX_BATCH_ENTRIES: usize = 10;
 const MAX_BATCH_BYTES: usize = 1 << 20;

@@ -1,6 +1,6 @@
 //! The calls, with their wording and their permissions.
 
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// What a call does, and therefore which IAM action it needs.
 #[derive(Clone, Copy)]

@@ -19,8 +19,8 @@ use tokio::sync::OnceCell;
 
 use super::credential_cache::CredentialCache;
 use super::role::{SESSION_NAME, assume_role};
-use crate::brokers::sqs::credentials::{CredentialSource, OwnIdentity};
-use crate::brokers::sqs::endpoint::SqsEndpoint;
+use crate::sqs::credentials::{CredentialSource, OwnIdentity};
+use crate::sqs::endpoint::SqsEndpoint;
 
 pub(super) struct Connection {
     pub(super) config: SdkConfig,
@@ -45,7 +45,7 @@ impl Connection {
 async fn load_own_config(endpoint: &SqsEndpoint) -> SdkConfig {
     let version = BehaviorVersion::latest();
     let region = Region::new(endpoint.address.region.clone());
-    #[cfg(test)]
+    #[cfg(any(test, feature = "test-util"))]
     if let Some((url, keys)) = &endpoint.test_environment {
         let keys =
             SharedCredentialsProvider::new(Credentials::new(&keys.id, &keys.secret, None, None, "test"));

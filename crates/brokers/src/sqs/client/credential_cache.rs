@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use tokio::sync::Mutex;
 
 use super::retry::REQUEST_TIMEOUT;
-use crate::brokers::interface::{BrokerError, ReplyCode};
+use crate::interface::BrokerError;
 
 const EXPIRY_MARGIN: Duration = Duration::from_mins(5);
 /// Also after a failure, so that all waiting calls share one attempt.
@@ -99,7 +99,10 @@ mod tests {
 
     #[test]
     fn valid_session_outlasts_an_outage_but_no_refusal() {
-        let outage = BrokerError::ServerError { action: String::new(), code: Some(ReplyCode::Http(500)) };
+        let outage = BrokerError::ServerError {
+            action: String::new(),
+            code: Some(crate::interface::ReplyCode::Http(500)),
+        };
         let refusal = BrokerError::Forbidden { username: None, action: String::new(), reason: String::new() };
         assert!(LastLoad::after(Some(session()), Err(outage.clone()), minute(56)).result.is_ok());
         assert!(LastLoad::after(Some(session()), Err(outage), minute(61)).result.is_err());

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use aws_sdk_sqs::error::{ProvideErrorMetadata, SdkError};
 
 use super::call::AwsCall;
-use crate::brokers::interface::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
-use crate::brokers::rabbitmq::tls;
+use crate::interface::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
+use crate::rabbitmq::tls;
 
 const MAX_REASON_LENGTH: usize = 500;
 pub(super) const INVALID_RECEIPT: &str = "ReceiptHandleIsInvalid";

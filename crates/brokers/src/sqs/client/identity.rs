@@ -6,7 +6,7 @@ use super::SqsClient;
 use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::call_with_retries;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 pub(super) struct Caller {
     pub(super) arn: String,

@@ -16,7 +16,7 @@ use super::call::AwsCall;
 use super::errors::{AwsError, CallFailure};
 use super::lambda_endpoint::find_lambda_url;
 use super::retry::{Backoff, REQUEST_TIMEOUT, call_once, call_with_retries};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 const MAX_ERROR_BYTES: usize = 16 << 10;

@@ -2,7 +2,7 @@
 
 use aws_config::SdkConfig;
 use aws_types::service_config::ServiceConfigKey;
-use redrive_replay::sqs::format::address::Partition;
+use redrive_dead_letter::sqs::format::address::Partition;
 
 pub(super) fn find_lambda_url(config: &SdkConfig, region: &str) -> String {
     let key =

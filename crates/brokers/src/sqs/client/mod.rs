@@ -36,7 +36,7 @@ use self::identity::Caller;
 pub(crate) use self::receive::{LeasedMessage, Receipt, ReceiveOptions};
 pub(super) use self::retry::unique_id;
 use super::endpoint::SqsEndpoint;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// Clones share their connections and credentials. It connects when a method needs that.
 #[derive(Clone)]

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::sqs::format::NewMessage;
+use redrive_dead_letter::sqs::format::NewMessage;
 use redrive_testkit::sqs::{Effect, Faults, Injection, REGION, Sqs, TestMessage};
 use rstest::rstest;
 
 use super::{EntryError, ReceiveOptions, SqsClient};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::sqs::credentials::{AccessKeys, CredentialSource, PipelineRole};
-use crate::brokers::sqs::endpoint::SqsEndpoint;
+use crate::interface::BrokerError;
+use crate::sqs::credentials::{AccessKeys, CredentialSource, PipelineRole};
+use crate::sqs::endpoint::SqsEndpoint;
 
 const READ: ReceiveOptions = ReceiveOptions { max: 10, lease: Duration::from_mins(2), wait: Duration::ZERO };
 

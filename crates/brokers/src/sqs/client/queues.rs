@@ -6,14 +6,14 @@ use aws_sdk_sqs::types::QueueAttributeName;
 use futures::TryFutureExt;
 use futures::future::BoxFuture;
 use parking_lot::MutexGuard;
-use redrive_replay::sqs::format::is_queue_name;
-use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_dead_letter::sqs::format::is_queue_name;
+use redrive_dead_letter::sqs::format::queue_settings::QueueSettings;
 
 use super::SqsClient;
 use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::call_with_retries;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The maximum. Without a page size, SQS cuts a list off and gives no token.
 const PAGE_SIZE: i32 = 1000;

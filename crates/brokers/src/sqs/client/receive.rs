@@ -8,14 +8,14 @@ use aws_sdk_sqs::types::{
     MessageSystemAttributeName as SystemAttribute,
 };
 use futures::future::BoxFuture;
-use redrive_replay::sqs::format::{AttributeValue, MessageAttribute, ReceivedMessage, is_fifo};
+use redrive_dead_letter::sqs::format::{AttributeValue, MessageAttribute, ReceivedMessage, is_fifo};
 
 use super::SqsClient;
 use super::batch::{BatchAnswer, BatchCall, BatchEntry, EntryError, MAX_BATCH_ENTRIES};
 use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::{Backoff, REQUEST_TIMEOUT, call_once, unique_id};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 const MAX_WAIT: Duration = Duration::from_secs(20);
 
@@ -30,22 +30,22 @@ impl From<&str> for Receipt {
 }
 
 pub(crate) struct LeasedMessage {
-    pub(crate) receipt: Receipt,
-    pub(crate) message: ReceivedMessage,
+    pub receipt: Receipt,
+    pub message: ReceivedMessage,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReceiveOptions {
-    pub(crate) max: usize,
-    pub(crate) lease: Duration,
+    pub max: usize,
+    pub lease: Duration,
     /// Without a wait, SQS asks only some of its servers.
-    pub(crate) wait: Duration,
+    pub wait: Duration,
 }
 
 pub(crate) struct ReceivedBatch {
-    pub(crate) messages: Vec<LeasedMessage>,
+    pub messages: Vec<LeasedMessage>,
     /// Whether the answer to an earlier attempt was lost. Its messages are hidden for one lease.
-    pub(crate) may_hide_others: bool,
+    pub may_hide_others: bool,
 }
 
 impl SqsClient {

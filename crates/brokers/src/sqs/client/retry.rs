@@ -58,7 +58,7 @@ pub(super) async fn call_with_retries<'a, T, E: Into<CallFailure>>(
 }
 
 /// An id by which SQS tells a repeated request from a new one.
-pub(in crate::brokers::sqs) fn unique_id() -> String {
+pub(in crate::sqs) fn unique_id() -> String {
     format!("redrive-{:016x}{:016x}", random(), random())
 }
 

@@ -7,8 +7,8 @@ use aws_credential_types::Credentials;
 use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::call_with_retries;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::sqs::credentials::PipelineRole;
+use crate::interface::BrokerError;
+use crate::sqs::credentials::PipelineRole;
 
 pub(super) const SESSION_NAME: &str = "redrive";
 

@@ -7,7 +7,7 @@ use aws_sdk_sqs::types::{
     SendMessageBatchRequestEntry,
 };
 use futures::future::BoxFuture;
-use redrive_replay::sqs::format::{AttributeValue, NewMessage, is_fifo};
+use redrive_dead_letter::sqs::format::{AttributeValue, NewMessage, is_fifo};
 
 use super::SqsClient;
 use super::batch::{BatchAnswer, BatchCall, BatchEntry, EntryError};

@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime};
 
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
-pub(super) use redrive_replay::sqs::format::ReceivedMessage;
+pub(super) use redrive_dead_letter::sqs::format::ReceivedMessage;
 use tokio::sync::{RwLock, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
@@ -23,7 +23,7 @@ pub(super) use self::spool::MessageSpool;
 use self::table::LeaseTable;
 pub(super) use self::table::{IdHash, LEASE, MAX_HOLD};
 use super::client::{EntryError, LeasedMessage, MAX_BATCH_ENTRIES, Receipt, ReceiveOptions, SqsClient};
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 /// The maximum number of concurrent requests of one kind.
 pub(super) const MAX_REQUESTS: usize = 16;

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, BufWriter, Lines, Seek as _, Write as _};
 use std::path::Path;
 
-use redrive_replay::sqs::format::ReceivedMessage;
+use redrive_dead_letter::sqs::format::ReceivedMessage;
 
 /// It only saves requests, so an error in writing turns it off.
 #[derive(Default)]

@@ -9,17 +9,17 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use redrive_dead_letter::message::{Message, size};
+use redrive_dead_letter::sqs::format::Arn;
+use redrive_dead_letter::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use redrive_replay::inspection::coverage::LeaseGap;
-use redrive_replay::message::{Message, size};
-use redrive_replay::sqs::format::Arn;
-use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use self::pace::PollPace;
 use super::client::{MAX_BATCH_ENTRIES, SqsClient};
 use super::leases::{LEASE, Leases, PollResult};
-use crate::brokers::interface::{BrokerError, ScanError};
+use crate::interface::{BrokerError, ScanError};
 
 /// SQS hides about 120,000 messages of a queue, and then answers long polls as if it were empty.
 pub(super) const MAX_LEASES: u64 = 100_000;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::brokers::sqs::client::MAX_BATCH_ENTRIES;
-use crate::brokers::sqs::leases::MAX_REQUESTS;
+use crate::sqs::client::MAX_BATCH_ENTRIES;
+use crate::sqs::leases::MAX_REQUESTS;
 
 const EMPTY_POLLS: usize = 2;
 

@@ -3,8 +3,8 @@
 //! The counts can be a minute old, so the count of hidden messages may be that of an earlier read. Their total does not
 //! change when messages are hidden or released: a reader that holds as many has seen them all.
 
+use redrive_dead_letter::sqs::format::queue_settings::QueueCounts;
 use redrive_replay::inspection::coverage::LeaseGap;
-use redrive_replay::sqs::format::queue_settings::QueueCounts;
 
 pub(super) fn list_gaps(counts: Option<QueueCounts>, held: u64, is_fifo: bool) -> Vec<LeaseGap> {
     let Some(counts) = counts else { return vec![LeaseGap::Uncounted] };

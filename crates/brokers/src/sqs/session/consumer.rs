@@ -3,18 +3,18 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::sqs::format::is_fifo;
 use redrive_replay::engine::DrainedRead;
 use redrive_replay::inspection::coverage::LeaseGap;
-use redrive_replay::message::Message;
-use redrive_replay::sqs::format::is_fifo;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::order::GroupPosition;
-use crate::brokers::channel::EmulatedChannel;
-use crate::brokers::interface::{ScanError, SessionOutput};
-use crate::brokers::sqs::leases::{IdHash, Leases};
-use crate::brokers::sqs::reader::{MAX_LEASES, ReadStep, Reader};
+use crate::channel::EmulatedChannel;
+use crate::interface::{ScanError, SessionOutput};
+use crate::sqs::leases::{IdHash, Leases};
+use crate::sqs::reader::{MAX_LEASES, ReadStep, Reader};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Delivery {

@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use redrive_dead_letter::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use redrive_replay::engine::Tag;
 use redrive_replay::exits::QueueDepth;
-use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -30,11 +30,11 @@ use super::leases::{IdHash, Leases, MovedIds};
 use super::queue::SqsQueue;
 use super::reader::read_refusal;
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::{
+use crate::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
-use crate::brokers::session_tasks::SessionTasks;
+use crate::session_tasks::SessionTasks;
 
 /// The engine counts after each batch, but counts are late anyway, and each is a request.
 const COUNT_INTERVAL: Duration = Duration::from_secs(1);

@@ -3,22 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_dead_letter::message::{MessageOrigin, Outgoing, Properties};
 use redrive_replay::engine::Tag;
 use redrive_replay::exits::ExitQuery;
 use redrive_replay::inspection::coverage::LeaseGap;
-use redrive_replay::message::{MessageOrigin, Outgoing, Properties};
 use redrive_testkit::patience::eventually;
 use redrive_testkit::sqs::{Effect, Injection, REGION, Sqs, TestMessage};
 use tokio_util::sync::DropGuard;
 
 use super::consumer::Delivery;
 use super::sender::{BatchSender, PublishRequest, SendResult};
-use crate::brokers::interface::PendingPublish;
-use crate::brokers::sqs::client::SqsClient;
-use crate::brokers::sqs::endpoint::SqsEndpoint;
-use crate::brokers::sqs::leases::{IdHash, LEASE, Leases, MessageSpool, MovedIds};
-use crate::brokers::sqs::reader::{ReadStep, Reader};
-use crate::brokers::sqs::target_watch::TargetWatch;
+use crate::interface::PendingPublish;
+use crate::sqs::client::SqsClient;
+use crate::sqs::endpoint::SqsEndpoint;
+use crate::sqs::leases::{IdHash, LEASE, Leases, MessageSpool, MovedIds};
+use crate::sqs::reader::{ReadStep, Reader};
+use crate::sqs::target_watch::TargetWatch;
 
 /// One leased message of the queue "dlq".
 struct Held {

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use crate::brokers::sqs::leases::IdHash;
+use crate::sqs::leases::IdHash;
 
 /// The place of a message among those that a pass has delivered of its group.
 #[derive(Clone, Copy, Debug)]

@@ -2,14 +2,14 @@
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use redrive_replay::sqs::format::function_name;
+use redrive_dead_letter::sqs::format::function_name;
 use tokio::sync::mpsc;
 
 use super::order::SendOrder;
 use super::sender::{BatchSender, PublishRequest, SendResult};
-use crate::brokers::interface::{BrokerError, Published, ScanError, SessionOutput, SessionSignal};
-use crate::brokers::sqs::client::{EntryError, MAX_BATCH_ENTRIES};
-use crate::brokers::sqs::leases::MAX_REQUESTS;
+use crate::interface::{BrokerError, Published, ScanError, SessionOutput, SessionSignal};
+use crate::sqs::client::{EntryError, MAX_BATCH_ENTRIES};
+use crate::sqs::leases::MAX_REQUESTS;
 
 /// With this many requests in flight, a batch waits until it is full. Each request has the same price.
 const MAX_PARTIAL_BATCHES: usize = 2;

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use redrive_dead_letter::message::Outgoing;
+use redrive_dead_letter::sqs::format::{NewMessage, function_name};
 use redrive_replay::engine::Tag;
-use redrive_replay::message::Outgoing;
-use redrive_replay::sqs::format::{NewMessage, function_name};
 
 use super::consumer::Delivery;
-use crate::brokers::interface::PendingPublish;
-use crate::brokers::sqs::client::EntryError;
-use crate::brokers::sqs::leases::Leases;
-use crate::brokers::sqs::target_watch::TargetWatch;
+use crate::interface::PendingPublish;
+use crate::sqs::client::EntryError;
+use crate::sqs::leases::Leases;
+use crate::sqs::target_watch::TargetWatch;
 
 pub(super) struct PublishRequest {
     pub(super) tag: Tag,

@@ -35,7 +35,7 @@ fn columns(origin: &MessageOrigin) -> impl Iterator<Item = RecordColumns> {
 }
 
 /// The group of the failed consumer.
-pub(crate) fn consumer_group(message: &Message) -> Option<&str> {
+pub fn consumer_group(message: &Message) -> Option<&str> {
     read_group(&message.origin, &message.properties)
 }
 
@@ -73,13 +73,13 @@ pub(crate) fn lacks_content(origin: &MessageOrigin) -> bool {
 
 /// Whether a dead letter has the headers of the failed record, or else its key and value. That applies to the frameworks
 /// that record its partition. An application's own code may wrap the value, and drop the headers.
-pub(crate) fn is_faithful_copy(Message { origin, properties, .. }: &Message) -> bool {
+pub fn is_faithful_copy(Message { origin, properties, .. }: &Message) -> bool {
     columns(origin).any(|row| row.partition.is_some_and(|name| properties.header(name).is_some()))
         && !lacks_content(origin)
 }
 
 /// The key of the failed record.
-pub(crate) fn original_key(message: &Message) -> Option<&[u8]> {
+pub fn original_key(message: &Message) -> Option<&[u8]> {
     key_in_header(message).unwrap_or(message.origin.ordering_key())
 }
 
@@ -91,7 +91,7 @@ pub(super) fn key_in_header(Message { origin, properties, .. }: &Message) -> Opt
     }
 }
 
-pub(crate) fn replay_warning(Message { origin, properties, .. }: &Message) -> Option<&'static str> {
+pub fn replay_warning(Message { origin, properties, .. }: &Message) -> Option<&'static str> {
     let row = columns(origin).find(|row| row.key.is_some_and(|name| properties.header(name).is_none()))?;
     let partition = properties.header(row.partition?)?.as_text()?;
     (origin.ordering_key()? == partition.as_bytes()).then_some(

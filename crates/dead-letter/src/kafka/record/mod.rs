@@ -6,18 +6,17 @@ mod failure;
 mod origin;
 mod replay;
 mod rewrite;
-#[cfg(test)]
-mod tests;
 
 use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 
-pub(crate) use self::failure::{
-    consumer_group, is_faithful_copy, lacks_content, original_key, replay_warning,
+pub(crate) use self::failure::lacks_content;
+pub use self::failure::{
+    consumer_group, failure_time, is_faithful_copy, is_of_other_group, original_key, replay_warning,
 };
-pub use self::failure::{failure_time, is_of_other_group};
 pub use self::origin::{RecordOrigin, ReplayedCopy, TopicPosition};
-pub(crate) use self::replay::{keep_origin, prepare_replay};
+pub(crate) use self::replay::keep_origin;
+pub use self::replay::prepare_replay;
 pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, origin_millis, record_arrival};
 use crate::framework::{binary_number_bytes, match_record_rows};
 use crate::message::body::Compression;
@@ -101,7 +100,7 @@ impl Record {
 }
 
 /// Makes a message a record. Its framework rows are matched here, and not again for each column.
-pub(crate) fn attach(message: &mut Message, record: KafkaMetadata) {
+pub fn attach(message: &mut Message, record: KafkaMetadata) {
     message.origin = MessageOrigin::Kafka(Box::new(record));
     let rows = match_record_rows(message);
     if let Some(record) = message.origin.kafka_mut() {

@@ -10,11 +10,10 @@ use super::{Record, RecordPosition, RecordSource};
 use crate::framework::{
     self, FrameworkColumn, FrameworkFormat, FrameworkTable, HeaderPlacement, newest_value, record_rows,
 };
-use crate::kafka::names::leads_to;
 use crate::message::header_types::read_integer;
 use crate::message::origin::OrderedValue;
-use crate::message::replay_header as header;
-use crate::message::{HeaderValue, Message, Properties};
+use crate::message::{HeaderValue, Message, Properties, replay_header as header};
+use crate::topic_names::leads_to;
 
 /// On a replayed record: its first position in the work topic, as `TOPIC:PARTITION:OFFSET`.
 const ORIGIN_POSITION: &str = "x-redrive-origin-position";

@@ -43,7 +43,7 @@ fn keep_custom_source(message: &mut Message, frameworks: &FrameworkTable) {
 
 /// Removes the headers of all failures, because processors pass them on, and writers only add to them. In a retry topic
 /// a record keeps the origin of its last failure, without which that topic would become its work topic.
-pub(crate) fn prepare_replay(message: &mut Message, target: &str, with_retries: bool) {
+pub fn prepare_replay(message: &mut Message, target: &str, with_retries: bool) {
     let replaced_key = key_in_header(message).map(|key| key.map(<[u8]>::to_vec));
     let Message { origin, properties, .. } = message;
     let source = RecordSource::of(origin, properties);

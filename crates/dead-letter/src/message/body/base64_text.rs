@@ -7,11 +7,11 @@ use base64::engine::general_purpose::STANDARD;
 const KNOWN_STARTS: [&[u8]; 5] = [b"ey", b"ew", b"W", b"H4sI", b"KLUv"];
 
 /// Ruby and MIME add line breaks.
-pub(crate) fn decode(text: &[u8]) -> Option<Vec<u8>> {
+pub fn decode(text: &[u8]) -> Option<Vec<u8>> {
     STANDARD.decode(Vec::from_iter(text.iter().copied().filter(|byte| !b"\r\n".contains(byte)))).ok()
 }
 
-pub(crate) fn encode(bytes: &[u8]) -> String {
+pub fn encode(bytes: &[u8]) -> String {
     STANDARD.encode(bytes)
 }
 

@@ -1,14 +1,12 @@
 //! Decodes bodies for searches, selectors, samples and the console. A replay publishes the original bytes.
 
-pub(crate) mod base64_text;
+pub mod base64_text;
 mod cause_charset;
 mod charset;
 mod compression;
 mod message_pack;
 pub mod schema;
-#[cfg(test)]
-mod tests;
-pub(crate) mod text;
+pub mod text;
 
 use std::borrow::Cow;
 
@@ -113,7 +111,7 @@ impl<'a> DecodedBody<'a> {
 }
 
 impl DecodedBody<'_> {
-    pub(crate) fn into_owned(self) -> DecodedBody<'static> {
+    pub fn into_owned(self) -> DecodedBody<'static> {
         DecodedBody {
             bytes: self.bytes.into_owned().into(),
             compression: self.compression,

@@ -120,7 +120,7 @@ pub fn mark(message: &mut Message, schema: Result<SchemaHash, SchemaFailure>) {
     }
 }
 
-pub(crate) fn has_schema(message: &Message) -> bool {
+pub fn has_schema(message: &Message) -> bool {
     message.origin.kafka().is_some_and(|record| record.schema.is_some())
 }
 

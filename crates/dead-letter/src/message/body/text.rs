@@ -7,7 +7,7 @@ const MAX_NESTING: usize = 8;
 
 /// The text as it is written, and then after each round of resolving the escapes of JSON. A string occurs in a body if
 /// it occurs in one of these. Bytes that are not UTF-8 have none.
-pub(crate) fn readings(bytes: &[u8]) -> Vec<Cow<'_, str>> {
+pub fn readings(bytes: &[u8]) -> Vec<Cow<'_, str>> {
     let Ok(written) = str::from_utf8(bytes) else { return Vec::new() };
     let mut readings = vec![Cow::Borrowed(written)];
     let mut has_escapes = bytes.contains(&b'\\');
@@ -23,7 +23,7 @@ pub(crate) fn readings(bytes: &[u8]) -> Vec<Cow<'_, str>> {
 }
 
 /// Resolves each valid escape sequence, even if the text as a whole is not JSON.
-pub(crate) fn unescape_json(mut rest: &str) -> String {
+pub fn unescape_json(mut rest: &str) -> String {
     let mut text = String::with_capacity(rest.len());
     while let Some((plain, escaped)) = rest.split_once('\\') {
         let (letter, length) = escaped_character(escaped).unwrap_or(('\\', 0));

@@ -39,12 +39,12 @@ pub struct RecordSource {
 
 /// One bit for each row of the framework table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct MatchedRows {
-    pub(crate) all: u32,
+pub struct MatchedRows {
+    pub all: u32,
     /// Without the writers of earlier failures.
-    pub(crate) current: u32,
+    pub current: u32,
     /// No writer is current, because the last one is unknown.
-    pub(crate) is_ambiguous: bool,
+    pub is_ambiguous: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,21 +57,21 @@ pub struct KafkaMetadata {
     pub key: Option<Vec<u8>>,
     pub has_null_value: bool,
     /// The bytes of a [`HeaderOrder`].
-    pub(crate) packed_order: Vec<u8>,
-    pub(crate) rows: MatchedRows,
+    pub packed_order: Vec<u8>,
+    pub rows: MatchedRows,
     /// Where a replayed record has failed, after the headers for that are removed.
-    pub(crate) kept_source: Option<RecordSource>,
+    pub kept_source: Option<RecordSource>,
     /// The result of fetching the body's schema; `None` without a schema or a registry.
-    pub(crate) schema: Option<Result<SchemaHash, SchemaFailure>>,
+    pub schema: Option<Result<SchemaHash, SchemaFailure>>,
 }
 
 impl KafkaMetadata {
-    pub(crate) fn order(&self) -> HeaderOrder<'_> {
+    pub fn order(&self) -> HeaderOrder<'_> {
         HeaderOrder(&self.packed_order)
     }
 
     /// Removes the earlier values of the repeated headers with these names.
-    pub(crate) fn remove_earlier_values(&mut self, is_removed: impl Fn(&str) -> bool) {
+    pub fn remove_earlier_values(&mut self, is_removed: impl Fn(&str) -> bool) {
         let mut order = Vec::new();
         for header in self.order() {
             if header.value == OrderedValue::Shown || !is_removed(header.name) {
@@ -85,16 +85,16 @@ impl KafkaMetadata {
 /// The headers of a record in their order, packed into one allocation. Each name and each value follows its length.
 /// Fingerprints cover these bytes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct HeaderOrder<'a>(pub(crate) &'a [u8]);
+pub struct HeaderOrder<'a>(pub &'a [u8]);
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct OrderedHeader<'a> {
-    pub(crate) name: &'a str,
-    pub(crate) value: OrderedValue<'a>,
+pub struct OrderedHeader<'a> {
+    pub name: &'a str,
+    pub value: OrderedValue<'a>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OrderedValue<'a> {
+pub enum OrderedValue<'a> {
     /// The last value of its name, which is in the message's table of headers.
     Shown,
     /// A value that a later header of the same name hides, or any value of a header without a name.
@@ -102,7 +102,7 @@ pub(crate) enum OrderedValue<'a> {
 }
 
 impl OrderedHeader<'_> {
-    pub(crate) fn append_to(self, order: &mut Vec<u8>) {
+    pub fn append_to(self, order: &mut Vec<u8>) {
         // Kafka's lengths have 31 bits.
         order.extend((self.name.len() as u32).to_be_bytes());
         order.extend_from_slice(self.name.as_bytes());

@@ -9,12 +9,11 @@ mod sqs;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::kafka::{HeaderOrder, MatchedRows, OrderedHeader, OrderedValue};
-pub use self::kafka::{KafkaMetadata, RecordPosition, RecordSource};
+pub(crate) use self::kafka::{HeaderOrder, MatchedRows};
+pub use self::kafka::{KafkaMetadata, OrderedHeader, OrderedValue, RecordPosition, RecordSource};
 pub use self::nats::{AdvisoryKind, NatsMetadata};
 pub use self::nats_time::NatsTime;
-pub(crate) use self::sqs::FIFO_SUFFIX;
-pub use self::sqs::{DeadLetterWriter, SqsMetadata, is_fifo};
+pub use self::sqs::{DeadLetterWriter, FIFO_SUFFIX, SqsMetadata, is_fifo};
 use crate::message::broker::BrokerKind;
 
 /// The broker from which a message was read. The metadata is boxed, so that it adds no size to other brokers' messages.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::message::Message;
 
-pub(crate) const FIFO_SUFFIX: &str = ".fifo";
+pub const FIFO_SUFFIX: &str = ".fifo";
 
 /// What has put a message into its dead-letter queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,9 +5,9 @@ use super::desired::OWNER_KEY;
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header};
 use super::settings::{StreamConfig, StreamRetention};
 use super::stored::{NewStreamMessage, StoredMessage};
-use crate::kafka::names::is_dead_letter_name;
 use crate::message::origin::NatsMetadata;
 use crate::message::{Message, MessageOrigin, Properties};
+use crate::topic_names::is_dead_letter_name;
 
 /// A restored message has its `Nats-Msg-Id` in this header, which the server ignores.
 const RESTORED_ID: &str = "Redrive-Original-Nats_Msg_Id";

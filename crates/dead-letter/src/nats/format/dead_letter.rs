@@ -18,7 +18,7 @@ use crate::message::origin::{AdvisoryKind, NatsMetadata, NatsTime};
 use crate::message::{HeaderTable, HeaderValue, Message, MessageOrigin, Properties};
 
 /// The header of a [`Message`] with the reason of `term`. No producer can send a name with a colon.
-pub(crate) const TERM_REASON: &str = "term:reason";
+pub const TERM_REASON: &str = "term:reason";
 /// The header of a [`Message`] with a block that can't be parsed. Its name keeps the message from being published.
 const UNREADABLE_BLOCK: &str = "unreadable:headers";
 
@@ -228,7 +228,7 @@ fn to_table(headers: &NatsHeaders, rename: impl Fn(&str) -> Option<String>) -> H
 }
 
 /// The routing key is the subject. The properties repeat what the metadata and the headers contain.
-pub(crate) fn to_message(nats: NatsMetadata, headers: HeaderTable, body: Vec<u8>) -> Message {
+pub fn to_message(nats: NatsMetadata, headers: HeaderTable, body: Vec<u8>) -> Message {
     let in_any_case = |wanted: &str| {
         let (_, value) = headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted))?;
         value.printed()

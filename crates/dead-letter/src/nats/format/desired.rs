@@ -76,7 +76,7 @@ pub fn forwarding_subject(name: &ConsumerName) -> String {
 }
 
 /// The subject to which the source republishes. It omits the consumer, because a stream has only one `republish`.
-pub(crate) fn republished_subject(name: &ConsumerName, subject: &str) -> String {
+pub fn republished_subject(name: &ConsumerName, subject: &str) -> String {
     format!("redrive.recent.{}.{subject}", name.stream())
 }
 

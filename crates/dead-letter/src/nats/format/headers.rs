@@ -79,7 +79,6 @@ impl NatsHeaders {
         self.0.is_empty()
     }
 
-    #[cfg(any(test, fuzzing, feature = "test-util"))]
     pub fn to_block(&self) -> Vec<u8> {
         self.block_parts().flat_map(str::bytes).collect()
     }

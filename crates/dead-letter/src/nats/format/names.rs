@@ -88,7 +88,7 @@ impl ConsumerName {
         to_stream_name("RECENT", &[self.stream()])
     }
 
-    pub(crate) fn own_stream(&self, role: &str) -> String {
+    pub fn own_stream(&self, role: &str) -> String {
         to_stream_name(role, &[self.stream(), self.consumer()])
     }
 

@@ -55,7 +55,7 @@ pub(crate) fn replayed_size(
 }
 
 /// Removes the recorded error, which would be taken for that of the next failure.
-pub(crate) fn prepare_replay(properties: &mut Properties) {
+pub fn prepare_replay(properties: &mut Properties) {
     properties.headers.get_or_insert_default().remove(TERM_REASON);
 }
 

@@ -69,7 +69,7 @@ impl StreamConfig {
     }
 
     /// The periodic cleanup of a replicated interest stream takes exhausted messages for acknowledged ones.
-    pub(crate) fn deletes_exhausted(&self) -> bool {
+    pub fn deletes_exhausted(&self) -> bool {
         self.retention == StreamRetention::Interest && self.num_replicas > 1
     }
 

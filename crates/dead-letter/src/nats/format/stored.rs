@@ -42,8 +42,7 @@ impl NewStreamMessage {
     }
 
     /// The message as a stream would return it.
-    #[cfg(any(test, fuzzing, feature = "test-util"))]
-    pub(crate) fn into_stored(self, sequence: u64, time: NatsTime) -> StoredMessage {
+    pub fn into_stored(self, sequence: u64, time: NatsTime) -> StoredMessage {
         StoredMessage {
             subject: self.subject,
             sequence,

@@ -16,7 +16,7 @@ pub(super) fn may_be_altered(subject: &str) -> bool {
 }
 
 /// Whether a filter matches a subject. If that has wildcards too, the filter must match all that they stand for.
-pub(crate) fn subject_matches(filter: &str, subject: &str) -> bool {
+pub fn subject_matches(filter: &str, subject: &str) -> bool {
     let mut wanted = filter.split('.');
     for token in subject.split('.') {
         match wanted.next() {
@@ -31,7 +31,7 @@ pub(crate) fn subject_matches(filter: &str, subject: &str) -> bool {
 }
 
 /// Whether any subject matches both filters.
-pub(crate) fn subjects_overlap(first: &str, second: &str) -> bool {
+pub fn subjects_overlap(first: &str, second: &str) -> bool {
     let mut others = second.split('.');
     for token in first.split('.') {
         match (token, others.next()) {

@@ -9,7 +9,7 @@ const FNV_PRIME: u32 = 0x0100_0193;
 impl SubjectMapping {
     /// A subject that `src` does not match stays as it is. `None` if the result is unknown: `subject` has wildcards, or
     /// `dest` has another function than `wildcard` and `partition`.
-    pub(crate) fn transform(&self, subject: &str) -> Option<String> {
+    pub fn transform(&self, subject: &str) -> Option<String> {
         let src = if self.src.is_empty() { ">" } else { &self.src };
         if self.dest.is_empty() || !subjects_overlap(src, subject) {
             return Some(subject.to_owned());

@@ -26,7 +26,7 @@ impl NatsVersion {
     }
 
     /// Whether a replicated work queue can delete or forget a message that has used up its deliveries.
-    pub(crate) fn loses_exhausted(self) -> bool {
+    pub fn loses_exhausted(self) -> bool {
         matches!((self.major, self.minor, self.patch), (2, 12, ..9) | (2, 14, 0))
     }
 }

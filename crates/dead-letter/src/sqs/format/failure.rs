@@ -18,7 +18,7 @@ use crate::message::{Message, Properties};
 pub(crate) const RECEIVE_LIMIT: &str = "maxReceiveCount";
 
 /// The queue, or `function:NAME`, to which a replay returns a message.
-pub(crate) fn return_target(message: &Message, frameworks: &FrameworkTable) -> Result<String, MissingTarget> {
+pub fn return_target(message: &Message, frameworks: &FrameworkTable) -> Result<String, MissingTarget> {
     let sqs = message.origin.sqs().ok_or(MissingTarget::Unrecorded)?;
     match (sqs.writer, recorded_place(message, sqs, frameworks)) {
         (DeadLetterWriter::StreamPointer, _) => Err(MissingTarget::StreamPointer),
@@ -32,7 +32,7 @@ pub(crate) fn return_target(message: &Message, frameworks: &FrameworkTable) -> R
 }
 
 /// Where a message has failed. What has no local name keeps its ARN, so that no pipeline takes it for its own.
-pub(crate) fn failed_in(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
+pub fn failed_in(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
     let sqs = message.origin.sqs()?;
     let place = recorded_place(message, sqs, frameworks)?;
     Some(resolve(&place, sqs).unwrap_or(place))
@@ -82,7 +82,7 @@ pub(crate) fn sns_topic(message: &Message) -> Option<String> {
 }
 
 /// The request id with which Lambda has accepted the failed invocation.
-pub(crate) fn invocation_id(message: &Message) -> Option<String> {
+pub fn invocation_id(message: &Message) -> Option<String> {
     match DeadLetterWriter::of(message) {
         DeadLetterWriter::LambdaDestination => {
             JsonFields::parse(&message.body).object("requestContext").text("requestId")
@@ -112,11 +112,7 @@ pub(crate) fn has_only_send_time(message: &Message) -> bool {
 }
 
 /// The source of a message, and the time from which its retention counts.
-pub(crate) fn events(
-    message: &Message,
-    frameworks: &FrameworkTable,
-    has_failure_time: bool,
-) -> Vec<MessageEvent> {
+pub fn events(message: &Message, frameworks: &FrameworkTable, has_failure_time: bool) -> Vec<MessageEvent> {
     let time = message.properties.timestamp;
     let mut events = vec![MessageEvent { time, text: "Start of the retention period".to_owned() }];
     let source = failed_in(message, frameworks);

@@ -13,23 +13,14 @@ mod own_attribute;
 pub mod queue_settings;
 mod received;
 mod rewrite;
-#[cfg(test)]
-mod tests;
 mod writer;
 
 pub use self::arn::{Arn, function_name, is_queue_name};
 pub use self::attribute::{AttributeValue, MessageAttribute};
-pub use self::failure::failure_time;
-pub(crate) use self::failure::{
-    RECEIVE_LIMIT, events, failed_in, has_only_send_time, invocation_id, redrive_source, return_target,
-    sns_topic,
-};
+pub(crate) use self::failure::{RECEIVE_LIMIT, has_only_send_time, redrive_source, sns_topic};
+pub use self::failure::{events, failed_in, failure_time, invocation_id, return_target};
 pub use self::new_message::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget};
-pub use self::received::ReceivedMessage;
-pub(crate) use self::received::attach;
-pub use self::rewrite::GROUP_HEADER;
-pub(crate) use self::rewrite::{adapt_to_target, check_replay, keep_failure, prepare_replay};
-#[cfg(test)]
-use crate::message::missing_target::MissingTarget;
-pub(crate) use crate::message::origin::DeadLetterWriter;
-pub use crate::message::origin::is_fifo;
+pub use self::received::{ReceivedMessage, attach};
+pub use self::rewrite::{GROUP_HEADER, prepare_replay};
+pub(crate) use self::rewrite::{adapt_to_target, check_replay, keep_failure};
+pub use crate::message::origin::{DeadLetterWriter, is_fifo};

@@ -69,7 +69,7 @@ impl ReceivedMessage {
 }
 
 /// Makes a message an SQS message. Its writer is recognised here, and not again for each column.
-pub(crate) fn attach(message: &mut Message, sqs: SqsMetadata) {
+pub fn attach(message: &mut Message, sqs: SqsMetadata) {
     let (writer, failed_resource) = recognise(message, sqs.source_arn.as_deref());
     message.origin = MessageOrigin::Sqs(Box::new(SqsMetadata { writer, failed_resource, ..sqs }));
 }

@@ -30,7 +30,7 @@ pub(crate) fn keep_failure(sqs: &SqsMetadata, properties: &mut Properties) {
 }
 
 /// Leaves the message that has failed. What its writer has added would be taken for the record of its next failure.
-pub(crate) fn prepare_replay(message: &mut Message) {
+pub fn prepare_replay(message: &mut Message) {
     let writer = DeadLetterWriter::of(message);
     if let Some(payload) = request_payload(message) {
         message.body = payload.to_vec();

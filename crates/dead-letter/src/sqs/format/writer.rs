@@ -1,8 +1,5 @@
 //! Recognises what has written a dead letter. The framework table has the place of each writer's error.
 
-#[cfg(test)]
-mod tests;
-
 use super::body::{JsonFields, REQUEST_PAYLOAD};
 use super::own_attribute::SOURCE_ARN;
 use crate::framework::rows_of;
@@ -15,7 +12,7 @@ const BATCH_FIELDS: [&str; 3] = ["KinesisBatchInfo", "DDBStreamBatchInfo", "Kafk
 
 impl DeadLetterWriter {
     /// How the replayed message can differ from what its target expects.
-    pub(crate) fn replay_warning(self) -> Option<&'static str> {
+    pub fn replay_warning(self) -> Option<&'static str> {
         match self {
             Self::EventBridge => Some(
                 "events of EventBridge go straight to the target, and no input transformer of their rule is applied: \

@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use proptest::prelude::*;
+use redrive_dead_letter::time::{from_epoch_millis, from_epoch_seconds, to_epoch_millis};
 
 use super::*;
 use crate::settings::RunRamp;
-use crate::time::{from_epoch_millis, from_epoch_seconds, to_epoch_millis};
 
 const START: Timestamp = Timestamp::UNIX_EPOCH;
 

@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
+use redrive_dead_letter::time::from_epoch_seconds;
+
 use super::*;
 use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition};
-use crate::time::from_epoch_seconds;
 
 const SECONDS: u64 = 600;
 

@@ -1,5 +1,6 @@
 //! Routes change before the plan and during the run. Each property is checked for every combination of changes.
 
+use redrive_dead_letter::message::Outgoing;
 use redrive_topology::effective::PolicyIndex;
 use redrive_topology::model::{ApplyTo, Destination, Policy};
 use redrive_topology::ownership::marker;
@@ -12,7 +13,6 @@ use serde_json::{Value, json};
 use super::{Replay, outgoing, to_args};
 use crate::exits::planned::PlannedRoutes;
 use crate::exits::{OutgoingMessages, TargetExits, list_exits};
-use crate::message::Outgoing;
 use crate::plan::exit_findings::exit_findings;
 use crate::settings::ReplayTarget;
 

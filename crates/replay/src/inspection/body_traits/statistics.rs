@@ -5,10 +5,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
+use redrive_dead_letter::message::body::MAX_DECODED_BYTES;
+use redrive_dead_letter::message::body_fields::{BodyField, FieldType, JsonString};
+use redrive_dead_letter::payload::Payload;
+
 use super::{BodyTrait, FieldCondition, TraitCount};
-use crate::message::body::MAX_DECODED_BYTES;
-use crate::message::body_fields::{BodyField, FieldType, JsonString};
-use crate::payload::Payload;
 use crate::selection::expression;
 
 const MAX_CAUSES: usize = 1_000;

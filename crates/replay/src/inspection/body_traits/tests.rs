@@ -1,10 +1,10 @@
 use proptest::prelude::*;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::payload::Payload;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::framework::FrameworkTable;
-use crate::message::Message;
-use crate::payload::Payload;
 use crate::selection::Expression;
 
 /// The descriptions of the traits. Asserts that each trait's expression and token select the counted bodies.

@@ -4,14 +4,14 @@ pub(super) mod kafka;
 pub(super) mod nats;
 pub(super) mod sqs;
 
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::{Message, MessageOrigin};
 use serde::Serialize;
 use serde_json::Value;
 
 use self::kafka::ExportedRecord;
 use self::nats::ExportedNatsParts;
 use self::sqs::ExportedSqsParts;
-use crate::message::broker::BrokerKind;
-use crate::message::{Message, MessageOrigin};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -6,11 +6,10 @@
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
-
-use crate::message::{HeaderTable, HeaderValue};
 
 /// An object with one of these as its only key is a tagged scalar, not a table, unless `headerTypes` has an object for
 /// it.

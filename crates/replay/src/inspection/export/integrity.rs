@@ -1,7 +1,7 @@
 //! Compares the message of a line with the fingerprint that its export has recorded.
 
-use crate::message::fingerprint::Fingerprint;
-use crate::message::{HeaderValue, Message};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{HeaderValue, Message};
 
 /// Tools that read JSON numbers as 64-bit floats keep integers exact up to this value.
 const MAX_EXACT_INTEGER: u64 = 1 << 53;

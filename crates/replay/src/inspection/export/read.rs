@@ -1,5 +1,7 @@
 //! Reads the lines of an export back into messages.
 
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::{HeaderTable, Message, Properties};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
@@ -8,8 +10,6 @@ use super::brokers::nats::ExportedNatsParts;
 use super::brokers::sqs::ExportedSqsParts;
 use super::header_types::{RawFields, read_bytes, read_table};
 use super::integrity::LineIntegrity;
-use crate::message::broker::BrokerKind;
-use crate::message::{HeaderTable, Message, Properties};
 
 const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";
 

@@ -1,13 +1,13 @@
 use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::{HeaderValue, Properties};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use rstest::rstest;
 
 use super::*;
-use crate::cause::Cause;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::framework::FrameworkTable;
-use crate::message::{HeaderValue, Properties};
 
 fn to_line(message: &Message) -> String {
     let cause = Cause::read(message, FailureContext::built_in(&PipelineQueues::default()));

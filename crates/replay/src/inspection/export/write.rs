@@ -1,14 +1,14 @@
 //! Serializes a message without copying it.
 
 use base64::Engine as _;
+use redrive_dead_letter::cause::cause_of_id;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message, Properties};
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::brokers::ExportedBrokerParts;
 use super::header_types;
-use crate::cause::cause_of_id;
-use crate::message::fingerprint::Fingerprint;
-use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The keys of one line, in their order.
 #[derive(Serialize)]

@@ -1,8 +1,8 @@
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use rstest::rstest;
 use serde_json::json;
 
 use super::*;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
 
 const ALL: ExportRules = ExportRules { headers: None, with_bodies: true };
 
@@ -97,7 +97,8 @@ fn flag_gives_a_name_or_is_refused(#[case] flag: &str, #[case] name: Result<&str
 fn record_key_is_the_default_on_a_log_and_is_hidden_with_the_body() {
     let location = KeyLocation::or_default(None, Capabilities::KAFKA).unwrap();
     let read = |key: &[u8], with_bodies| {
-        let record = crate::kafka::record::Record { key: Some(key.to_vec()), ..Default::default() };
+        let record =
+            redrive_dead_letter::kafka::record::Record { key: Some(key.to_vec()), ..Default::default() };
         let queues = PipelineQueues::default();
         let rules = ExportRules { headers: None, with_bodies };
         location.read(&record.into_message("dlt", "id"), FailureContext::built_in(&queues), &rules)

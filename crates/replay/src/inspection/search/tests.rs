@@ -3,11 +3,11 @@
 use std::io::Read;
 
 use proptest::proptest;
+use redrive_dead_letter::message::Properties;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use rstest::rstest;
 
 use super::*;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::message::Properties;
 
 const ALL: ExportRules = ExportRules { headers: None, with_bodies: true };
 

@@ -2,17 +2,17 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use crate::cause::{Cause, UNTYPED_ERROR};
-use crate::dead_letter::broker_rules::{first_failure_millis, record_key};
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::kept::KeptFor;
-use crate::dead_letter::pipeline_queues::OWN_HEADERS;
-use crate::dead_letter::rewrite::{header, replays};
-use crate::dead_letter::secrets::mask_secrets;
-use crate::message::broker::SOURCE_ID;
-use crate::message::fingerprint::Fingerprint;
-use crate::message::header_types::read_integer;
-use crate::message::{Message, truncate};
+use redrive_dead_letter::broker_rules::{first_failure_millis, record_key};
+use redrive_dead_letter::cause::{Cause, UNTYPED_ERROR};
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::kept::KeptFor;
+use redrive_dead_letter::message::broker::SOURCE_ID;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::header_types::read_integer;
+use redrive_dead_letter::message::{Message, truncate};
+use redrive_dead_letter::pipeline_queues::OWN_HEADERS;
+use redrive_dead_letter::rewrite::{header, replays};
+use redrive_dead_letter::secrets::mask_secrets;
 
 /// The longest error, id or name that a story keeps, in characters.
 const MAX_TEXT: usize = 400;
@@ -41,7 +41,7 @@ pub struct MessageCopy {
     pub error: String,
     /// The time of its last failure, in seconds since 1970.
     pub failed: Option<u64>,
-    pub history: CopyHistory,
+    pub trail: CopyTrail,
 }
 
 /// A value that only evidence about the same message shares.
@@ -50,7 +50,7 @@ pub(super) struct StoryLink(u64);
 
 /// It has no text from the body, so an index may keep it for any user. Times are in milliseconds since 1970.
 #[derive(Clone, Debug, Default)]
-pub struct CopyHistory {
+pub struct CopyTrail {
     /// Whether a replay or a restore has written it.
     pub(super) was_moved: bool,
     /// Stays the same in all unedited copies.
@@ -95,8 +95,8 @@ impl StoryLink {
     }
 }
 
-impl CopyHistory {
-    /// Whether a replay or a restore has written the message. Any other has no history.
+impl CopyTrail {
+    /// Whether a replay or a restore has written the message. Any other has no trail.
     pub fn exists(message: &Message) -> bool {
         message.properties.iter_headers().any(|(name, _)| name.starts_with(OWN_HEADERS))
     }
@@ -159,19 +159,19 @@ impl MessageCopy {
             key: None,
             error: shorten(&error),
             failed: context.frameworks.failure_time(message),
-            history: CopyHistory { kept_for, ..CopyHistory::read(message) },
+            trail: CopyTrail { kept_for, ..CopyTrail::read(message) },
         }
     }
 
     /// The links that prove other evidence to be about this message.
     pub(super) fn proofs(&self) -> impl Iterator<Item = StoryLink> + use<> {
         let fingerprint = StoryLink::of_fingerprint(self.fingerprint);
-        [Some(fingerprint), self.history.replay_id, self.history.source_id].into_iter().flatten()
+        [Some(fingerprint), self.trail.replay_id, self.trail.source_id].into_iter().flatten()
     }
 
     /// Its links without the message id, which a publisher may use for several messages.
     pub(super) fn exact_links(&self) -> impl Iterator<Item = StoryLink> + use<> {
-        self.proofs().chain(self.history.content)
+        self.proofs().chain(self.trail.content)
     }
 }
 

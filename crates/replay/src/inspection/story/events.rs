@@ -3,14 +3,14 @@
 use std::collections::{BTreeSet, HashMap};
 
 use jiff::Timestamp;
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::time::{from_epoch_millis, to_epoch_millis};
 
 use super::copy::{CopyPlace, HeaderMove, MessageCopy};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, UndoSource};
-use crate::dead_letter::kept::{KeptFor, KeptOperation};
 use crate::keys::NewerRecord;
-use crate::message::fingerprint::Fingerprint;
-use crate::time::{from_epoch_millis, to_epoch_millis};
 
 pub(super) struct MessageEvidence<'a> {
     pub(super) copies: Vec<&'a MessageCopy>,
@@ -95,7 +95,7 @@ fn add_unrecorded_restores(events: &mut Vec<OrderedEvent>) {
 impl MessageEvidence<'_> {
     /// `None` for a message that has only failed, and waits in `searched_queue`.
     pub(super) fn into_story(mut self, searched_queue: &str) -> Option<MessageStory> {
-        self.copies.sort_by_key(|copy| (copy.history.replays, copy.failed));
+        self.copies.sort_by_key(|copy| (copy.trail.replays, copy.failed));
         let mut events = self.list_moves();
         self.add_restores(&mut events);
         self.add_recorded_failures(&mut events);
@@ -192,20 +192,20 @@ impl MessageEvidence<'_> {
         for (header, kept_for) in self
             .copies
             .iter()
-            .filter_map(|copy| copy.history.set_aside.as_ref().zip(copy.history.kept_for.as_deref()))
+            .filter_map(|copy| copy.trail.set_aside.as_ref().zip(copy.trail.kept_for.as_deref()))
         {
             if !events.iter().any(|event| event.is_by(&header.replay)) {
                 events.push(OrderedEvent::of_original(header, kept_for));
             }
         }
         let replays = self.copies.iter().filter_map(|copy| {
-            let replayed = copy.history.replayed.as_ref()?;
+            let replayed = copy.trail.replayed.as_ref()?;
             let is_edit =
                 self.find_replay(replayed).is_some_and(|known| known.kind == StoryEventKind::Edited);
             Some((replayed, if is_edit { StoryEventKind::Edited } else { StoryEventKind::Replayed }))
         });
         let others = self.copies.iter().filter_map(|copy| {
-            let set_aside = copy.history.set_aside.as_ref()?;
+            let set_aside = copy.trail.set_aside.as_ref()?;
             let kind = match (&copy.place, self.find_replay(set_aside).map(|known| known.kind)) {
                 (CopyPlace::Originals(_), kind) => kind.unwrap_or(StoryEventKind::Removed),
                 (_, Some(StoryEventKind::Discarded)) => StoryEventKind::Discarded,
@@ -244,8 +244,7 @@ impl MessageEvidence<'_> {
                     by(&restore.by),
                 ));
             }
-            if let Some(user) = copy.history.restored_by.as_ref().filter(|_| copy.place != CopyPlace::Settled)
-            {
+            if let Some(user) = copy.trail.restored_by.as_ref().filter(|_| copy.place != CopyPlace::Settled) {
                 let mut restored = OrderedEvent::undated(StoryEventKind::Restored, u64::MAX);
                 restored.event.actor = by(user);
                 events.push(restored);
@@ -255,15 +254,12 @@ impl MessageEvidence<'_> {
 
     /// A failure follows the replay that has published its copy, and precedes the move that has taken that copy.
     fn order_of_failure(copy: &MessageCopy, events: &[OrderedEvent]) -> u64 {
-        let replay = copy
-            .history
-            .replayed
-            .as_ref()
-            .and_then(|one| events.iter().find(|event| event.is_by(&one.replay)));
+        let replay =
+            copy.trail.replayed.as_ref().and_then(|one| events.iter().find(|event| event.is_by(&one.replay)));
         let earliest = replay.map_or(0, |event| event.order.saturating_add(1));
         let is_taken = |event: &&OrderedEvent| {
             event.taken == Some(copy.fingerprint)
-                || copy.history.set_aside_by().is_some_and(|replay| event.is_by(replay))
+                || copy.trail.set_aside_by().is_some_and(|replay| event.is_by(replay))
         };
         let latest = events.iter().filter(is_taken).map(|event| event.order.saturating_sub(1)).min();
         copy.failed.unwrap_or_default().saturating_mul(1_000).min(latest.unwrap_or(u64::MAX)).max(earliest)
@@ -292,28 +288,28 @@ impl MessageEvidence<'_> {
 
     fn add_failures(&self, events: &mut Vec<OrderedEvent>) {
         let mut failures = BTreeSet::new();
-        for copy in self.copies.iter().filter(|copy| failures.insert((copy.history.replays, copy.failed))) {
+        for copy in self.copies.iter().filter(|copy| failures.insert((copy.trail.replays, copy.failed))) {
             let kind =
-                if copy.history.replays == 0 { StoryEventKind::Failed } else { StoryEventKind::FailedAgain };
+                if copy.trail.replays == 0 { StoryEventKind::Failed } else { StoryEventKind::FailedAgain };
             let mut failure = OrderedEvent::undated(kind, Self::order_of_failure(copy, events));
             failure.event.time = copy.failed.map(|seconds| from_epoch_millis(seconds.saturating_mul(1_000)));
             failure.event.error = Some(copy.error.clone());
             events.push(failure);
         }
         let (Some(first), Some(last)) = (self.copies.first(), self.copies.last()) else { return };
-        if first.history.replays > 0 && events.iter().all(|one| one.event.kind != StoryEventKind::Failed) {
+        if first.trail.replays > 0 && events.iter().all(|one| one.event.kind != StoryEventKind::Failed) {
             let mut failure = OrderedEvent::undated(StoryEventKind::Failed, 0);
-            failure.event.time = first.history.first_failure.map(to_whole_seconds);
+            failure.event.time = first.trail.first_failure.map(to_whole_seconds);
             events.push(failure);
         }
-        let Some(replayed) = &last.history.replayed else { return };
+        let Some(replayed) = &last.trail.replayed else { return };
         let last_replay =
             events.iter().find(|event| event.is_by(&replayed.replay)).map_or(0, |event| event.order);
         let is_earlier_replay = |event: &&OrderedEvent| {
             event.order <= last_replay
                 && matches!(event.state_after(), Some(StoryState::Replayed | StoryState::Removed))
         };
-        if (events.iter().filter(is_earlier_replay).count() as u64) < last.history.replays {
+        if (events.iter().filter(is_earlier_replay).count() as u64) < last.trail.replays {
             events
                 .push(OrderedEvent::undated(StoryEventKind::ReplayedEarlier, last_replay.saturating_sub(1)));
         }
@@ -324,7 +320,7 @@ impl MessageEvidence<'_> {
         for copy in self.copies.iter().rev().filter(|copy| copy.place == CopyPlace::Settled) {
             let restored = self.restores_of(copy).map(|restore| to_epoch_millis(restore.time)).max();
             let waiting_since = Self::order_of_failure(copy, events).max(restored.unwrap_or_default());
-            let has_later_copy = self.copies.iter().any(|other| other.history.replays > copy.history.replays);
+            let has_later_copy = self.copies.iter().any(|other| other.trail.replays > copy.trail.replays);
             let has_later_move =
                 events.iter().any(|event| event.state_after().is_some() && event.order > waiting_since);
             if !has_later_move && (restored.is_some() || !has_later_copy) {
@@ -340,7 +336,7 @@ impl MessageEvidence<'_> {
         let rank = |copy: &MessageCopy| match copy.place {
             CopyPlace::Archive(_) if is_taken(copy) => Some(3),
             CopyPlace::Settled if is_taken(copy) || last_move.taken.is_none() => Some(2),
-            CopyPlace::Originals(_) if last_move.is_by(copy.history.set_aside_by()?) => Some(1),
+            CopyPlace::Originals(_) if last_move.is_by(copy.trail.set_aside_by()?) => Some(1),
             _ => None,
         };
         let (_, copy) =

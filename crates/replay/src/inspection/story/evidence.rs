@@ -3,17 +3,17 @@
 use std::collections::{HashMap, HashSet};
 
 use jiff::Timestamp;
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::time::to_epoch_millis;
 
 use super::copy::{CopyPlace, MessageCopy, StoryLink};
 use super::events::MessageEvidence;
 use super::grouping::{EvidenceGroup, join_groups};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEventKind};
-use crate::capabilities::Capabilities;
 use crate::keys::NewerRecord;
-use crate::message::broker::BrokerKind;
-use crate::message::fingerprint::Fingerprint;
-use crate::time::to_epoch_millis;
 
 /// A search with more matching copies and audit records is not about one message.
 pub const MAX_MATCHES: usize = 100;
@@ -92,15 +92,15 @@ impl StoryEvidence {
         self.has_dropped_candidates
     }
 
-    /// `read` is called only if there is room for the copy. A copy without a match is of use only with a history.
-    pub fn add_copy(&mut self, is_match: bool, has_history: bool, read: impl FnOnce() -> MessageCopy) {
+    /// `read` is called only if there is room for the copy. A copy without a match is of use only with a trail.
+    pub fn add_copy(&mut self, is_match: bool, has_trail: bool, read: impl FnOnce() -> MessageCopy) {
         if is_match && self.take_match() {
             self.keep_copy(read(), true);
-        } else if has_history && self.candidates.len() < MAX_CANDIDATES {
+        } else if has_trail && self.candidates.len() < MAX_CANDIDATES {
             self.candidates.push(read());
             self.has_new_links = true;
         } else {
-            self.has_dropped_candidates |= has_history;
+            self.has_dropped_candidates |= has_trail;
         }
     }
 

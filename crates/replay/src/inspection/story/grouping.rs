@@ -56,7 +56,7 @@ impl EvidenceGroup<'_> {
     }
 
     fn contents(&self) -> HashSet<StoryLink> {
-        self.copies.iter().filter_map(|copy| copy.history.content).collect()
+        self.copies.iter().filter_map(|copy| copy.trail.content).collect()
     }
 
     fn ids(&self) -> HashSet<&str> {
@@ -75,14 +75,14 @@ impl EvidenceGroup<'_> {
     }
 
     fn is_copy_of(&self, other: &Self) -> bool {
-        let mut source_ids = self.copies.iter().filter_map(|copy| copy.history.source_id);
+        let mut source_ids = self.copies.iter().filter_map(|copy| copy.trail.source_id);
         source_ids
             .any(|source| other.ids().into_iter().any(|id| StoryLink::of_message_id(id) == Some(source)))
     }
 
     /// Whether `other` has only audit records, one of which is about the replay that has kept a copy with this key.
     fn is_kept_by(&self, other: &Self) -> bool {
-        let mut writers = self.copies.iter().filter_map(|copy| copy.history.set_aside_by());
+        let mut writers = self.copies.iter().filter_map(|copy| copy.trail.set_aside_by());
         other.copies.is_empty()
             && writers.any(|writer| other.replays().iter().any(|replay| *replay == writer))
             && !self.keys().is_disjoint(&other.keys())
@@ -92,7 +92,7 @@ impl EvidenceGroup<'_> {
     fn has_first_dead_letter(&self) -> bool {
         let is_on_broker =
             |copy: &MessageCopy| matches!(copy.place, CopyPlace::Queue(_) | CopyPlace::Settled);
-        self.copies.iter().any(|copy| is_on_broker(copy) && !copy.history.was_moved)
+        self.copies.iter().any(|copy| is_on_broker(copy) && !copy.trail.was_moved)
     }
 
     fn contradicts(&self, other: &Self) -> bool {

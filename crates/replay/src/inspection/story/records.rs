@@ -1,10 +1,10 @@
 //! What audit records, replays and ledgers have recorded about a move.
 
 use jiff::Timestamp;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 
 use super::copy::StoryLink;
 use super::{StoryActor, StoryEventKind};
-use crate::message::fingerprint::Fingerprint;
 
 /// An audit record.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,12 +1,13 @@
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::kafka::record::{Record, RecordHeader};
+use redrive_dead_letter::message::broker::SOURCE_ID;
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::header;
+
 use super::StoryEventKind::{Discarded, Edited, Replayed};
 use super::*;
-use crate::capabilities::Capabilities;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::rewrite::header;
-use crate::kafka::record::{Record, RecordHeader};
-use crate::message::broker::SOURCE_ID;
-use crate::message::{HeaderValue, Message};
 
 const DLQ: &str = "dead";
 const START: u64 = 1_800_000_000;
@@ -60,7 +61,7 @@ fn add(evidence: &mut StoryEvidence, message: &Message, place: CopyPlace, is_mat
     let queues = PipelineQueues::default();
     let read =
         || MessageCopy::read(message, Fingerprint::of(message), place, FailureContext::built_in(&queues));
-    evidence.add_copy(is_match, CopyHistory::exists(message), read);
+    evidence.add_copy(is_match, CopyTrail::exists(message), read);
 }
 
 fn ann(replay: &str) -> StoryActor {

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
+use redrive_dead_letter::message::Properties;
+use redrive_dead_letter::rewrite::header;
+
 use super::groups::GroupPosition;
-use crate::dead_letter::rewrite::header;
-use crate::message::Properties;
 use crate::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 
 /// Earlier copies, and further returns, are finished only by a commit.
@@ -122,12 +123,12 @@ impl MovedCopies {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::time::from_epoch_seconds;
     use rstest::rstest;
 
     use super::*;
     use crate::kafka::topic::SharePosition;
     use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample};
-    use crate::time::from_epoch_seconds;
 
     /// Five copies from offset 10 on.
     fn copies() -> MovedCopies {

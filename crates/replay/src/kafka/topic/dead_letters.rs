@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::kafka::record::DEFAULT_RECORD_LIMIT;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::facts::{TopicFacts, TopicSettings};
 use crate::exits::describe_time;
-use crate::kafka::record::DEFAULT_RECORD_LIMIT;
 
 /// The bytes that a consumer adds to a failed record, mostly for its stack trace.
 pub const FAILURE_HEADERS_ROOM: u64 = 64 << 10;

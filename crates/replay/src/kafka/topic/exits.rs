@@ -1,9 +1,9 @@
 //! The ways in which a topic refuses or loses the records of a replay or a restore.
 
+use redrive_dead_letter::capabilities::Capabilities;
 use redrive_topology::finding_code::FindingCode;
 
 use super::facts::{TopicFacts, TopicLookup, TopicSettings};
-use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetUse};
 
 pub fn list_topic_exits(name: &str, topic: &TopicLookup, query: &ExitQuery) -> Vec<TargetExit> {

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use redrive_dead_letter::topic_names::is_same_group;
 use redrive_topology::routes::notes::list_names;
 
-use crate::kafka::names::is_same_group;
 use crate::results::progress::{EvidenceGrade, QueueOrder, QueuePosition};
 
 /// All numbers count offsets, which include the markers of transactions.

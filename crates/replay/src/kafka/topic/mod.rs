@@ -14,6 +14,10 @@ mod target;
 #[cfg(test)]
 mod tests;
 
+pub use redrive_dead_letter::topic_names::{
+    find_binder_topic, find_retry_topics, is_dead_letter_name, topic_routes,
+};
+
 pub use self::copies::{CopyId, MovedCopies};
 pub use self::dead_letters::{
     FAILURE_HEADERS_ROOM, check_dead_letter_topic, check_own_group, missing_topic_finding,
@@ -25,7 +29,6 @@ pub use self::facts::{TopicFacts, TopicLookup, TopicSettings};
 pub use self::first_copy::{FirstCopy, FirstCopyStep, GroupTerm};
 pub use self::groups::{GroupPosition, PartitionPosition, ReadingGroup, ReadingGroups, SharePosition};
 pub use self::target::{TargetRequest, TopicTarget};
-pub use crate::kafka::names::{find_binder_topic, find_retry_topics, is_dead_letter_name, topic_routes};
 
 /// Follows the name of a dead-letter topic in the default name of its ledger.
 pub const LEDGER_SUFFIX: &str = ".redrive";

@@ -1,13 +1,13 @@
 //! A plan's findings about the readers and the partitions of its target.
 
+use redrive_dead_letter::kafka::outgoing::OutgoingRecords;
+use redrive_dead_letter::topic_names::is_same_group;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::facts::TopicFacts;
 use super::groups::{ReadingGroup, ReadingGroups};
-use crate::kafka::names::is_same_group;
-use crate::kafka::outgoing::OutgoingRecords;
 use crate::plan::settings::RunSettings;
 use crate::settings::setting_names::{NamedSetting, SettingNames};
 

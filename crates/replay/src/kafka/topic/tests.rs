@@ -3,6 +3,7 @@ mod risks;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use redrive_dead_letter::kafka::outgoing::OutgoingRecords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::roles::RouteRole;
@@ -10,7 +11,6 @@ use rstest::rstest;
 
 use super::*;
 use crate::exits::{ExitEffect, ExitKind, ExitQuery, TargetUse};
-use crate::kafka::outgoing::OutgoingRecords;
 
 const DAY: Duration = Duration::from_secs(86_400);
 const LARGE: (&str, &str) = ("max.message.bytes", "2000000");

@@ -2,6 +2,11 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::message::repeats::MAX_KEYS;
+use redrive_dead_letter::nats::format::desired::DUPLICATE_WINDOW;
+use redrive_dead_letter::nats::format::{StreamDiscard, StreamInfo};
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
+use redrive_dead_letter::words::nats::WORDS;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
@@ -9,11 +14,6 @@ use super::findings::ConsumerRequest;
 use super::room::STORAGE_OVERHEAD;
 use super::{ConsumerTarget, to_limit};
 use crate::exits::{ExitBuilder, ExitEffect, ExitKind, ExitQuery, TargetExit, TargetPermit};
-use crate::message::repeats::MAX_KEYS;
-use crate::nats::format::desired::DUPLICATE_WINDOW;
-use crate::nats::format::{StreamDiscard, StreamInfo};
-use crate::nats::outgoing::OutgoingSubjects;
-use crate::nats::words::WORDS;
 
 /// The server forgets an id shortly after the end of its window.
 const ID_EXPIRY_NANOS: u64 = 1_000_000_000;

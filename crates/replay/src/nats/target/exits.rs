@@ -2,16 +2,20 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::nats::format::desired::{
+    lossy_settings, republished_subject, republishes_to_redrive,
+};
+use redrive_dead_letter::nats::format::{
+    ConsumerAckPolicy, ConsumerName, StreamConfig, StreamRetention, StreamStorage,
+};
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 use serde_json::Value;
 
 use super::{ConsumerTarget, StreamContextError, to_limit};
-use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitKind, ExitQuery, TargetExit, describe_time};
-use crate::nats::format::desired::{lossy_settings, republished_subject, republishes_to_redrive};
-use crate::nats::format::{ConsumerAckPolicy, ConsumerName, StreamConfig, StreamRetention, StreamStorage};
-use crate::nats::outgoing::OutgoingSubjects;
 
 /// Settings without a field in [`StreamConfig`] that permit a replay. Some act only on `Nats-*` headers, which a replay
 /// removes.

@@ -1,12 +1,12 @@
 //! A plan's findings about a consumer and its stream.
 
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::{ConsumerTarget, DeliveredSubject};
 use crate::exits::{ExitKind, ExitQuery, TargetExits, TargetPermit};
-use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::exit_findings::exit_findings;
 use crate::plan::settings::RunSettings;
 use crate::settings::setting_names::NamedSetting;

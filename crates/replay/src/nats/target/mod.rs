@@ -17,13 +17,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
+
 pub use self::application_dlq::ApplicationDlq;
 pub use self::exits::collection_problem;
 pub use self::findings::ConsumerRequest;
 pub use self::receivers::{OtherReceiver, find_settled_sequence, list_other_receivers};
-use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitQuery};
-use crate::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
 
 /// One read of a consumer and its stream.
 #[derive(Clone, Debug)]

@@ -1,13 +1,15 @@
 //! The consumers, streams and subjects that would get a replayed message, although it has not failed there.
 
+use redrive_dead_letter::nats::format::desired::republishes_to_redrive;
+use redrive_dead_letter::nats::format::{
+    ConsumerInfo, ConsumerName, StreamInfo, is_literal_subject, subjects_overlap,
+};
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::notes::list_names;
 
 use super::ConsumerTarget;
 use crate::exits::{ExitQuery, TargetExit};
-use crate::nats::format::desired::republishes_to_redrive;
-use crate::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, is_literal_subject, subjects_overlap};
-use crate::nats::outgoing::OutgoingSubjects;
 use crate::settings::setting_names::NamedSetting;
 
 #[derive(Clone, Debug)]

@@ -1,11 +1,11 @@
 //! A replayed message is republished too, and can push the only copy of a waiting failure out of the recent messages.
 
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::ConsumerTarget;
 use crate::exits::TargetPermit;
-use crate::nats::outgoing::OutgoingSubjects;
 
 /// More than the server adds to a republished message, apart from its subjects.
 const REPUBLISH_OVERHEAD: u64 = 1024;

@@ -1,5 +1,7 @@
 //! How many messages fit into a stream before it deletes its oldest ones, or refuses those of its producers.
 
+use redrive_dead_letter::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
@@ -7,8 +9,6 @@ use super::{ConsumerTarget, to_limit};
 use crate::exits::{
     ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, TargetExit, TargetPermit, without_reserve,
 };
-use crate::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
-use crate::nats::outgoing::OutgoingSubjects;
 use crate::settings::setting_names::NamedSetting;
 
 /// The bytes that file storage counts in addition to subject, headers and body. Memory storage counts fewer.

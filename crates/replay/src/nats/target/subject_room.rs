@@ -1,5 +1,7 @@
 //! How many messages fit into their subjects, in a stream with `max_msgs_per_subject`.
 
+use redrive_dead_letter::nats::format::{StreamRetention, is_literal_subject, subject_matches};
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
@@ -7,8 +9,6 @@ use super::{ConsumerTarget, to_limit};
 use crate::exits::{
     ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, TargetExit, TargetPermit, without_reserve,
 };
-use crate::nats::format::{StreamRetention, is_literal_subject, subject_matches};
-use crate::nats::outgoing::OutgoingSubjects;
 
 impl ConsumerTarget {
     pub(super) fn subject_exit(&self, query: &ExitQuery) -> Option<TargetExit> {

@@ -1,3 +1,4 @@
+use redrive_dead_letter::nats::outgoing::OutgoingSubjects;
 use redrive_topology::finding::Severity;
 use rstest::rstest;
 use serde::de::DeserializeOwned;
@@ -5,7 +6,6 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::exits::{ExitKind, TargetPermit};
-use crate::nats::outgoing::OutgoingSubjects;
 
 fn patched<T: DeserializeOwned>(mut config: Value, patch: Value) -> T {
     json_patch::merge(&mut config, &patch);

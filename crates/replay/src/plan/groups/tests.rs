@@ -3,19 +3,20 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::Wire;
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
+use redrive_dead_letter::sqs::format::{Arn, ReceivedMessage};
+use redrive_dead_letter::time::to_epoch_millis;
 use redrive_topology::finding_code::FindingCode;
 use rstest::rstest;
 
 use super::*;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::rewrite::Wire;
 use crate::plan::counts::SelectionCounter;
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifier};
 use crate::selection::message_groups::GroupScope;
-use crate::settings::{FailureHandling, ReplayTarget, Rewriting};
-use crate::sqs::format::{Arn, ReceivedMessage};
-use crate::time::to_epoch_millis;
+use crate::settings::ReplayTarget;
 
 const PLANNED: RunFence = RunFence { count: 0, time: Timestamp::constant(1_800_000_000, 0) };
 const ORDERS: &str = "orders.fifo";

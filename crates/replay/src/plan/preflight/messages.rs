@@ -1,5 +1,6 @@
 //! Findings about the messages.
 
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
@@ -8,7 +9,6 @@ use super::{PlannedRead, RequestedRun, describe_superseded};
 use crate::selection::classifier::UnjudgedMessages;
 use crate::settings::KeptReason;
 use crate::settings::setting_names::{NamedSetting, SettingNames};
-use crate::words::BrokerWords;
 
 /// Bytes that a replay may add to the headers, names included: ids and counts, and the origin
 /// with up to three names of 255 bytes.

@@ -11,6 +11,8 @@ mod target;
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting;
@@ -18,10 +20,8 @@ use redrive_topology::read_safety::ReadRefusal;
 
 use super::counts::SelectionCounts;
 use super::facts::PreflightFacts;
-use crate::message::broker::BrokerKind;
 use crate::settings::RunGuard;
 use crate::settings::setting_names::SettingNames;
-use crate::words::BrokerWords;
 
 /// The warnings about unknown facts that can make a replay harmful. A command asks before it continues.
 pub const UNKNOWN_FINDINGS: [FindingCode; 3] =

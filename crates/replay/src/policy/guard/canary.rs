@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::leased::LeasedGuard;
 use super::window::{MAX_SILENT_WAIT, describe_wait};
@@ -11,7 +12,6 @@ use crate::engine::ReturnCount;
 use crate::policy::{Allowance, Permit, Situation, Wait};
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, GuardCheck, exceeds, returned};
-use crate::time::TimestampExt;
 
 /// How long a run that waits for no evidence watches its test messages at most.
 const MAX_WATCH: Duration = Duration::from_secs(30);

@@ -6,12 +6,12 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::{FailureGuard, GuardState};
 use crate::policy::{LeasedRun, Situation};
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, FailedSample, are_too_many};
-use crate::time::TimestampExt;
 
 #[derive(Debug, Default)]
 pub(super) struct LeasedGuard {

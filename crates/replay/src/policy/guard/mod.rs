@@ -11,6 +11,7 @@ mod leased;
 mod window;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::{TimestampExt, millis};
 
 use self::arrivals::DeadLetterArrivals;
 use self::begun_groups::BegunGroups;
@@ -23,7 +24,6 @@ use crate::engine::{DeliveredMessage, PassEnd, ReturnCount};
 use crate::results::replay_guard::{DepthCheck, FailedSample, GuardCheck, ReplayGuard};
 use crate::selection::message_groups::GroupKey;
 use crate::settings::{RunFence, RunGuard};
-use crate::time::{TimestampExt, millis};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum GuardState {

@@ -9,12 +9,13 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::time::TimestampExt;
+
 use super::{FailureGuard, GuardState};
 use crate::plan::duration::leaves_no_time_to_wait;
 use crate::policy::{Allowance, Permit, Situation, Wait};
 use crate::results::replay_guard::DepthCheck;
 use crate::settings::setting_names::NamedSetting;
-use crate::time::TimestampExt;
 
 /// How long a run waits for its consumers before it reports that and releases its queue. A broker's statistics show a
 /// healthy consumer within this time.

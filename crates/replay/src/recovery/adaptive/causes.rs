@@ -5,8 +5,7 @@
 use std::collections::HashMap;
 
 use jiff::Timestamp;
-
-use crate::words::BrokerWords;
+use redrive_dead_letter::words::BrokerWords;
 
 /// The maximum number of causes, of waiting messages and of moved messages in memory.
 pub(super) const MAX_REMEMBERED: usize = 100_000;

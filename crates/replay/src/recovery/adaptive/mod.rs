@@ -20,9 +20,9 @@ mod tests;
 use std::collections::HashSet;
 use std::time::Duration;
 
-pub(crate) use self::causes::RemainingCauses;
 use jiff::Timestamp;
 
+pub(crate) use self::causes::RemainingCauses;
 use self::commits::UncommittedRecords;
 use self::groups::{AttemptKind, GroupState, MessageGroup, MessageGroups, WaitingMessage, shuffle};
 pub use self::groups::{GroupKey, PacedMessage};

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_dead_letter::time::from_epoch_millis;
 use rstest::rstest;
 
 use super::*;
-use crate::time::from_epoch_millis;
 
 /// The consumer accepts only this cause.
 const REPAIRED: u64 = 0;

@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
-use super::history::NumberHistory;
 use super::position::QueuePosition;
-use crate::time::TimestampExt;
+use super::time_series::TimeSeries;
 
 /// The counter includes a delivery after this time, even if two collections are missed.
 const MAX_COUNTER_DELAY: Duration = Duration::from_secs(15);
@@ -26,8 +26,8 @@ pub(super) struct DeliveryCheck {
     counter: u64,
     /// The increases of the counter, and the messages that consumers held before the first move.
     delivered: u64,
-    earlier_delivered: NumberHistory,
-    moved: NumberHistory,
+    earlier_delivered: TimeSeries,
+    moved: TimeSeries,
     /// The deliveries that explain the decreases of the depth.
     explaining: u64,
     /// The numbers that `delivered` has yet to reach, and since when.

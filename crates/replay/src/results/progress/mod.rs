@@ -4,23 +4,23 @@
 //! succeeded, or is a dead letter again: `returns` finds out which.
 
 mod deliveries;
-mod history;
 mod position;
 mod queue;
 #[cfg(test)]
 mod tests;
+mod time_series;
 
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use self::deliveries::DeliveryCheck;
-use self::history::NumberHistory;
 pub use self::position::{EvidenceGrade, LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use self::queue::QueueProgress;
 pub use self::queue::{FinishedMessages, MAX_JOB_TIME};
+use self::time_series::TimeSeries;
 use crate::settings::thresholds::TEST_MESSAGES;
-use crate::time::TimestampExt;
 
 /// How long a failed message may take from one queue to the next.
 const TRANSIT_TIME: Duration = Duration::from_millis(400);
@@ -114,19 +114,19 @@ pub struct ConsumerProgress {
     failure_time: FailureTime,
     retries: RetryDepths,
     has_seen_retries: bool,
-    moved: NumberHistory,
+    moved: TimeSeries,
     /// The messages whose first attempt is over.
-    certainly_tried: NumberHistory,
-    presumably_tried: NumberHistory,
+    certainly_tried: TimeSeries,
+    presumably_tried: TimeSeries,
     /// The moved messages for which the target has had no room since, by a count that is newer than the samples.
     displaced: u64,
     first_sample: Option<Timestamp>,
     /// How long a message that a backlog has overtaken can still fail, by the failures that were seen.
     overtaken_time: Option<Duration>,
     /// The depth of the target and its retry queues.
-    total: NumberHistory,
+    total: TimeSeries,
     /// The part of that depth which is above the earlier depths.
-    growth: NumberHistory,
+    growth: TimeSeries,
     last_growth: u64,
     past_first_attempt: u64,
     finished: FinishedMessages,
@@ -146,14 +146,14 @@ impl ConsumerProgress {
             target: QueueProgress::new(before.target, failure_time.duration()),
             failure_time,
             has_seen_retries: false,
-            moved: NumberHistory::default(),
-            certainly_tried: NumberHistory::default(),
-            presumably_tried: NumberHistory::default(),
+            moved: TimeSeries::default(),
+            certainly_tried: TimeSeries::default(),
+            presumably_tried: TimeSeries::default(),
             displaced: 0,
             first_sample: None,
             overtaken_time: None,
-            total: NumberHistory::default(),
-            growth: NumberHistory::default(),
+            total: TimeSeries::default(),
+            growth: TimeSeries::default(),
             last_growth: 0,
             past_first_attempt: 0,
             finished: FinishedMessages::default(),

@@ -23,10 +23,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 
 use super::position::{QueueOrder, QueuePosition};
 use crate::settings::thresholds::{STATISTICS_DELAY, STATISTICS_INTERVAL, TEST_MESSAGES, WINDOW};
-use crate::time::TimestampExt;
 
 /// How long one message is assumed to stay in work, if nothing shows whether it does.
 pub const MAX_JOB_TIME: Duration = Duration::from_secs(300);

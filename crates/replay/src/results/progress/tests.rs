@@ -1,9 +1,9 @@
 //! The rules for each kind of evidence. `tests/internal/worker/simulation` draws whole replays.
 
+use redrive_dead_letter::time::from_epoch_seconds;
 use rstest::rstest;
 
 use super::*;
-use crate::time::from_epoch_seconds;
 
 const MOVED: u64 = 5;
 

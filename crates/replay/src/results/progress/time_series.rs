@@ -4,16 +4,15 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use jiff::Timestamp;
-
-use crate::time::TimestampExt;
+use redrive_dead_letter::time::TimestampExt;
 
 /// The maximum number of changes that are kept.
 const MAX_CHANGES: usize = 8_192;
 
 #[derive(Debug, Default)]
-pub(super) struct NumberHistory(VecDeque<(Timestamp, u64)>);
+pub(super) struct TimeSeries(VecDeque<(Timestamp, u64)>);
 
-impl NumberHistory {
+impl TimeSeries {
     pub(super) fn record(&mut self, value: u64, now: Timestamp) {
         if self.0.back().is_none_or(|(_, last)| *last != value) {
             self.0.push_back((now, value));

@@ -1,8 +1,8 @@
+use redrive_dead_letter::time::from_epoch_seconds;
 use rstest::rstest;
 
 use super::*;
 use crate::settings::RunCanary;
-use crate::time::from_epoch_seconds;
 
 const GUARD: RunGuard = RunGuard {
     stop_on_return_percent: 20,

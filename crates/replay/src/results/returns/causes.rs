@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use crate::cause::Cause;
-use crate::message::truncate;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::message::truncate;
 
 const MAX_COUNTED: usize = 100;
 const MAX_NAMED: usize = 3;

@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::rewrite::header;
+use redrive_dead_letter::sqs::format::{DeadLetterWriter, invocation_id};
+use redrive_dead_letter::time::to_epoch_millis;
+
 use super::ReturnKey;
-use crate::dead_letter::rewrite::header;
-use crate::message::{HeaderValue, Message};
 use crate::settings::RunFence;
-use crate::sqs::format::{DeadLetterWriter, invocation_id};
-use crate::time::to_epoch_millis;
 
 /// The maximum number of remembered messages. It covers the largest exact plan.
 const MAX_SENT: u64 = 110_000;

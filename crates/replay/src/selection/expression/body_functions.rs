@@ -5,10 +5,9 @@ use std::sync::Arc;
 
 use cel::common::ast::{CallExpr, Expr, IdedExpr, LiteralValue};
 use cel::{Context, ExecutionError, Value as Cel};
-
-use crate::message::body::MAX_DECODED_BYTES;
-use crate::message::body_fields::{FieldType, is_pointer, pointer_names};
-use crate::payload::Payload;
+use redrive_dead_letter::message::body::MAX_DECODED_BYTES;
+use redrive_dead_letter::message::body_fields::{FieldType, is_pointer, pointer_names};
+use redrive_dead_letter::payload::Payload;
 
 pub(super) const TYPE: &str = "bodyType";
 pub(super) const STRING: &str = "bodyString";

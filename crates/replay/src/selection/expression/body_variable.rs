@@ -2,12 +2,13 @@
 
 use std::borrow::Cow;
 
+use redrive_dead_letter::message::body::BodyError;
+use redrive_dead_letter::message::body::text::readings;
+use redrive_dead_letter::message::body_fields::{BodyField, FieldType, JsonString};
+use redrive_dead_letter::message::{Message, body};
+use redrive_dead_letter::payload::Payload;
+
 use super::check::{BodyForm, UsedFields};
-use crate::message::Message;
-use crate::message::body::text::readings;
-use crate::message::body::{self, BodyError};
-use crate::message::body_fields::{BodyField, FieldType, JsonString};
-use crate::payload::Payload;
 
 /// The length from which a text does not occur in Base64 by chance.
 const DISTINCT_TEXT_BYTES: usize = 6;

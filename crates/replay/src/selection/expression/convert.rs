@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use cel::Value as Cel;
 use cel::objects::{Key, Map};
+use redrive_dead_letter::broker_rules;
+use redrive_dead_letter::message::body::{BodyError, MAX_DECODED_BYTES};
+use redrive_dead_letter::message::{HeaderValue, Message};
 use serde_json::Value as Json;
 
 use super::check::BodyForm;
-use crate::dead_letter::broker_rules;
-use crate::message::body::{BodyError, MAX_DECODED_BYTES};
-use crate::message::{HeaderValue, Message};
 
 /// Lists and tables that are nested deeper become null.
 const MAX_DEPTH: usize = 32;
@@ -36,7 +36,7 @@ pub(super) fn properties(message: &Message) -> Cel {
         }
     };
     let text = |text: &Option<String>| text.as_deref().map(Cel::from);
-    let (exchange, routing_key) = crate::dead_letter::origin::arrival(message);
+    let (exchange, routing_key) = redrive_dead_letter::origin::arrival(message);
     add("exchange", Some(Cel::from(exchange)));
     add("routingKey", Some(Cel::from(routing_key)));
     add("contentType", text(&properties.content_type));

@@ -4,9 +4,10 @@
 //! children produce: its constants, and each variable as often as it is named. Inside a loop that applies to each
 //! iteration, except for the loop's own variable, whose values add up to the list only once.
 
+use redrive_dead_letter::broker_rules::record_key;
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Message};
+
 use super::check::UsedFields;
-use crate::dead_letter::broker_rules::record_key;
-use crate::message::{HeaderTable, HeaderValue, Message};
 
 /// The maximum number of steps on one message. The expression fails on a message that could need more.
 pub(super) const MAX_STEPS: u64 = 1 << 30;

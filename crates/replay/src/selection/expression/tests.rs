@@ -1,7 +1,8 @@
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
+use redrive_dead_letter::message::{HeaderTable, HeaderValue, Properties};
+
 use super::*;
-use crate::message::{HeaderTable, HeaderValue, Properties};
 
 fn message() -> Message {
     let nested = HeaderTable::from([("zone".to_owned(), HeaderValue::from("eu"))]);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::count::Count;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::engine::{
@@ -21,7 +22,6 @@ use redrive_replay::run::{
 };
 use redrive_replay::selection::message_groups::GroupKey;
 use redrive_replay::settings::{KeptReason, RunFence};
-use redrive_replay::time::TimestampExt;
 
 use super::setup::{RunSetup, outcome};
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use proptest::prelude::*;
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::engine::{EngineCommand, EngineEvent, EngineOptions, ReadExtent};
 use redrive_replay::run::{Run, RunCommand, RunEvent};
 use redrive_replay::settings::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
-use redrive_replay::time::TimestampExt;
 
 use super::capacity::TargetCapacity;
 use super::kinds::Kinds;

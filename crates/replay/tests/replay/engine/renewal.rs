@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use redrive_dead_letter::time::TimestampExt;
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::settings::RunRamp;
-use redrive_replay::time::TimestampExt;
 
 use super::kinds::Kinds;
 use super::properties::{ModelRun, controls, unlimited};

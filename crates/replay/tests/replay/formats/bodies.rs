@@ -1,15 +1,14 @@
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::message::body::*;
+use redrive_dead_letter::message::{Message, Properties};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::inspection::export::ExportRules;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::inspection::search::{SearchGaps, SearchableText, TextSearch};
+use redrive_replay::selection::expression::Expression;
 use rstest::rstest;
-
-use super::*;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::inspection::export::ExportRules;
-use crate::inspection::key::KeyLocation;
-use crate::inspection::search::{SearchGaps, SearchableText, TextSearch};
-use crate::message::Properties;
-use crate::selection::expression::Expression;
 
 const JSON: &str = r#"{"city":"Köln"}"#;
 const LATIN_1: &[u8] = b"{\"city\":\"K\xf6ln\"}";

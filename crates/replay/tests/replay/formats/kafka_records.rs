@@ -1,25 +1,28 @@
 use jiff::Timestamp;
 use proptest::prelude::*;
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::compatibility::ConsumerPreparation;
+use redrive_dead_letter::edit::MessageEdit;
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable, RowSuggestion};
+use redrive_dead_letter::kafka::record::*;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::id::replay_id;
+use redrive_dead_letter::message::{Message, MessageOrigin};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::relocate::restore;
+use redrive_dead_letter::rewrite::{PublishAddress, Purpose, Wire, replays, rewrite};
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
+use redrive_dead_letter::time::from_epoch_millis;
+use redrive_replay::inspection::export::{ExportReader, ExportRules, ExportedMessage};
+use redrive_replay::inspection::search::{SearchableText, TextSearch};
+use redrive_replay::results::returns::{
+    EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey,
+};
+use redrive_replay::selection::end_offsets::EndOffsets;
+use redrive_replay::selection::expression::Expression;
+use redrive_replay::settings::RunFence;
 use rstest::rstest;
-
-use super::*;
-use crate::cause::{Cause, CauseVariant};
-use crate::dead_letter::compatibility::ConsumerPreparation;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::relocate::restore;
-use crate::dead_letter::rewrite::{PublishAddress, Purpose, Wire, replays, rewrite};
-use crate::edit::MessageEdit;
-use crate::framework::{FrameworkColumn, FrameworkTable, RowSuggestion};
-use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
-use crate::inspection::search::{SearchableText, TextSearch};
-use crate::message::fingerprint::Fingerprint;
-use crate::message::id::replay_id;
-use crate::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
-use crate::selection::end_offsets::EndOffsets;
-use crate::selection::expression::Expression;
-use crate::settings::{FailureHandling, Rewriting, RunFence};
-use crate::time::from_epoch_millis;
 
 mod last_writer;
 

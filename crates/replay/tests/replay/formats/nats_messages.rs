@@ -2,23 +2,25 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use proptest::prelude::*;
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::edit::{EditFailure, JsonPatch, MessageEdit};
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::nats::format::*;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::rewrite::Wire;
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
+use redrive_dead_letter::{origin, relocate};
+use redrive_replay::inspection::export::{ExportReader, ExportRules, ExportedMessage};
+use redrive_replay::results::returns::{
+    EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey,
+};
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::selection::{CompiledSelection, Criteria, SelectionAnswer};
+use redrive_replay::settings::{KeptReason, MessageDecision, ReplayTarget, RunFence};
 use rstest::rstest;
-
-use super::*;
-use crate::cause::{Cause, CauseVariant};
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::rewrite::Wire;
-use crate::dead_letter::{origin, relocate};
-use crate::edit::{EditFailure, JsonPatch, MessageEdit};
-use crate::framework::FrameworkTable;
-use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
-use crate::message::Message;
-use crate::message::fingerprint::Fingerprint;
-use crate::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
-use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
-use crate::selection::{CompiledSelection, Criteria, SelectionAnswer};
-use crate::settings::{FailureHandling, KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 
 const TERMINATED: &[u8] = include_bytes!("../../../../../tests/fuzz/seeds/advisories/terminated");
 const EXHAUSTED: &[u8] = include_bytes!("../../../../../tests/fuzz/seeds/advisories/exhausted");

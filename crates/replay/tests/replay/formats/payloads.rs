@@ -1,24 +1,25 @@
 use jiff::Timestamp;
 use proptest::prelude::*;
+use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::compatibility::ConsumerPreparation;
+use redrive_dead_letter::edit::{JsonPatch, MessageEdit};
+use redrive_dead_letter::failure::FailureContext;
+use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::body::{Compression, base64_text};
+use redrive_dead_letter::payload::table;
+use redrive_dead_letter::payload::*;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::sqs::format::{Arn, ReceivedMessage};
+use redrive_dead_letter::words::BrokerWords;
+use redrive_replay::inspection::export::ExportRules;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::inspection::search::{SearchableText, TextSearch};
+use redrive_replay::selection::parsed::ParsedMessage;
+use redrive_replay::selection::{CompiledSelection, Criteria, Expression};
+use redrive_replay::settings::RunFence;
 use rstest::rstest;
 use serde_json::{Value, json};
-
-use super::*;
-use crate::cause::Cause;
-use crate::dead_letter::compatibility::ConsumerPreparation;
-use crate::dead_letter::failure::FailureContext;
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::edit::{JsonPatch, MessageEdit};
-use crate::framework::FrameworkColumn;
-use crate::inspection::export::ExportRules;
-use crate::inspection::key::KeyLocation;
-use crate::inspection::search::{SearchableText, TextSearch};
-use crate::message::body::Compression;
-use crate::selection::parsed::ParsedMessage;
-use crate::selection::{CompiledSelection, Criteria, Expression};
-use crate::settings::RunFence;
-use crate::sqs::format::{Arn, ReceivedMessage};
-use crate::words::BrokerWords;
 
 const TABLE: &FrameworkTable = FrameworkTable::BUILT_IN;
 

@@ -1,31 +1,30 @@
 use proptest::prelude::*;
+use redrive_dead_letter::cause::CauseVariant;
+use redrive_dead_letter::compatibility::CompatibilityRules;
+use redrive_dead_letter::edit::MessageEdit;
+use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::message::{Message, Outgoing};
+use redrive_dead_letter::rewrite::{Wire, replays};
+use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
+use redrive_dead_letter::sqs::format::*;
+use redrive_dead_letter::time::from_epoch_millis;
+use redrive_dead_letter::trace_link::trace_id;
+use redrive_replay::inspection::export::{ExportReader, ExportRules, ExportedMessage};
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::settings::{MessageDecision, ReplayTarget, RunFence};
 use rstest::rstest;
 
-use super::*;
-use crate::cause::CauseVariant;
-use crate::dead_letter::compatibility::CompatibilityRules;
-use crate::dead_letter::rewrite::{Wire, replays};
-use crate::dead_letter::trace_link::trace_id;
-use crate::edit::MessageEdit;
-use crate::framework::FrameworkTable;
-use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
-
-use crate::message::fingerprint::Fingerprint;
-use crate::message::{Message, Outgoing};
-use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
-use crate::selection::{CompiledSelection, Criteria};
-use crate::settings::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
-use crate::time::from_epoch_millis;
-
-pub(super) const SENT_AT: u64 = 1_767_312_000_123;
-pub(super) const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
-pub(super) const TABLE: &FrameworkTable = FrameworkTable::BUILT_IN;
-pub(super) const STANDARD: SendTarget = SendTarget { is_fifo: false, max_bytes: 2_000 };
-pub(super) const ORDERS: &str = "arn:aws:sqs:eu-west-1:111111111111:orders";
+pub(crate) const SENT_AT: u64 = 1_767_312_000_123;
+pub(crate) const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
+pub(crate) const TABLE: &FrameworkTable = FrameworkTable::BUILT_IN;
+pub(crate) const STANDARD: SendTarget = SendTarget { is_fifo: false, max_bytes: 2_000 };
+pub(crate) const ORDERS: &str = "arn:aws:sqs:eu-west-1:111111111111:orders";
 const TEN: &str = "a=1 b=1 c=1 d=1 e=1 f=1 g=1 h=1 i=1 j=1";
 
 /// Parses `NAME=VALUE NAME/TYPE=VALUE`. `HOME` stands for the region and the account.
-pub(super) fn received(attributes: &str, body: &str) -> ReceivedMessage {
+pub(crate) fn received(attributes: &str, body: &str) -> ReceivedMessage {
     let attribute = |(name, value): (&str, &str)| {
         let (name, data_type) = name.split_once('/').unwrap_or((name, "String"));
         let value = AttributeValue::Text(value.replace("HOME", "eu-west-1:111111111111"));
@@ -40,12 +39,12 @@ pub(super) fn received(attributes: &str, body: &str) -> ReceivedMessage {
     }
 }
 
-pub(super) fn read(received: ReceivedMessage) -> Message {
+pub(crate) fn read(received: ReceivedMessage) -> Message {
     received.into_message(&Arn::parse(&format!("{ORDERS}-dlq")).unwrap())
 }
 
 /// The message as it is delivered a day later.
-pub(super) fn deliver(sent: NewMessage) -> ReceivedMessage {
+pub(crate) fn deliver(sent: NewMessage) -> ReceivedMessage {
     let sent_at = Some(SENT_AT + 86_400_000);
     ReceivedMessage { id: "m-2".to_owned(), attributes: sent.attributes, sent_at, ..received("", &sent.body) }
 }
@@ -89,16 +88,16 @@ fn send(mut classifier: ReplayClassifier, mut message: Message) -> Option<NewMes
     )
 }
 
-pub(super) fn replay(message: Message, target: &str) -> Option<NewMessage> {
+pub(crate) fn replay(message: Message, target: &str) -> Option<NewMessage> {
     send(classifier(target), message)
 }
 
-pub(super) fn set_aside(message: Message) -> NewMessage {
+pub(crate) fn set_aside(message: Message) -> NewMessage {
     let rules = CompatibilityRules { only_stores: true, ..CompatibilityRules::default() };
     send(classifier("parked").with_compatibility(rules), message).unwrap()
 }
 
-pub(super) fn export(message: &Message, rules: &ExportRules) -> String {
+pub(crate) fn export(message: &Message, rules: &ExportRules) -> String {
     let line = ExportedMessage::of_variant(message.clone(), &CauseVariant::default(), rules, TABLE);
     serde_json::to_string(&line.with_fingerprint(Fingerprint::of(message))).unwrap()
 }

@@ -1,23 +1,23 @@
+use redrive_dead_letter::cause::{Cause, CauseVariant};
+use redrive_dead_letter::failure::{Failure, FailureContext};
+use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable};
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::missing_target::MissingTarget::{self, *};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::relocate;
+use redrive_dead_letter::sqs::format::{NewMessage, ReceivedMessage, invocation_id, return_target};
+use redrive_replay::inspection::export::ExportReader;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::inspection::search::{SearchableText, TextSearch};
 use rstest::rstest;
 
-use crate::cause::{Cause, CauseVariant};
-use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::dead_letter::relocate;
-use crate::framework::{FrameworkColumn, FrameworkTable};
-use crate::inspection::export::ExportReader;
-use crate::inspection::key::KeyLocation;
-use crate::inspection::search::{SearchableText, TextSearch};
-use crate::message::Message;
-use crate::sqs::format::MissingTarget::{self, *};
-use crate::sqs::format::tests::{
+use crate::formats::sqs_messages::{
     EVERYTHING, ORDERS, SENT_AT, STANDARD, TABLE, deliver, export, read, received, replay, set_aside,
 };
-use crate::sqs::format::{NewMessage, ReceivedMessage, invocation_id, return_target};
 
-const DESTINATION: &str = include_str!("../../../../../../tests/fuzz/seeds/envelopes/lambda-destination");
-const POINTER: &str = include_str!("../../../../../../tests/fuzz/seeds/envelopes/lambda-stream");
-const NOTIFICATION: &str = include_str!("../../../../../../tests/fuzz/seeds/envelopes/sns");
+const DESTINATION: &str = include_str!("../../../../../tests/fuzz/seeds/envelopes/lambda-destination");
+const POINTER: &str = include_str!("../../../../../tests/fuzz/seeds/envelopes/lambda-stream");
+const NOTIFICATION: &str = include_str!("../../../../../tests/fuzz/seeds/envelopes/sns");
 const PAYLOAD: &str = r#"{"b": 1.10, "a":"\u00fc"}"#;
 const COPY: &str = "x-error-type=StockError x-error-message=gone x-error-queue=bills";
 const LAMBDA: &str = "RequestID=request-1 ErrorCode/Number=200 ErrorMessage=gone";

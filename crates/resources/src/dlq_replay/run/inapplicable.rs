@@ -1,13 +1,13 @@
 //! The fields that a broker without exchanges can't honour, with and without a pipeline.
 
-use redrive_replay::capabilities::Capabilities;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::capabilities::Capabilities;
+use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_topology::validate::Problem;
 
 use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
 
 impl DlqReplaySpec {
-    pub(crate) fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {
+    pub fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {
         let is_leased = broker.has_leased_reads;
         if broker.kind == BrokerKind::RabbitMq {
             return Vec::from_iter(self.problem_with_outdated(broker));
@@ -51,7 +51,7 @@ impl DlqReplaySpec {
 
 impl AcceptedLoss {
     /// `None` if a target on this broker can lose messages in this way.
-    pub(crate) fn why_impossible(self, broker: BrokerKind) -> Option<&'static str> {
+    pub fn why_impossible(self, broker: BrokerKind) -> Option<&'static str> {
         match (broker, self) {
             (BrokerKind::RabbitMq, _)
             | (BrokerKind::Sqs, Self::Expiry)

@@ -6,8 +6,8 @@ use redrive_topology::validate::Problem;
 
 use super::super::DlqReplaySpec;
 use super::add;
-use crate::resources::rules::{ADAPTIVE_NEEDS_CONSUMERS, describe_guard_of_adaptive_pace};
-use crate::resources::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPolicy};
+use crate::rules::{ADAPTIVE_NEEDS_CONSUMERS, describe_guard_of_adaptive_pace};
+use crate::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPolicy};
 
 /// The default of `guard.waitForReturns`.
 const DEFAULT_WAIT_FOR_RETURNS: Duration = Duration::from_secs(1);
@@ -16,17 +16,17 @@ const DEFAULT_WAIT_FOR_RETURNS: Duration = Duration::from_secs(1);
 const MAX_WAIT_FOR_RETURNS: Duration = Duration::from_secs(300);
 
 /// The default of `pace.messagesPerSecond`, unless the pipeline's `maxRate` is lower.
-pub(in super::super) const DEFAULT_RATE: i32 = 10;
+pub(in crate::dlq_replay) const DEFAULT_RATE: i32 = 10;
 pub const MAX_RATE: i32 = 100_000;
-pub(in super::super) const DEFAULT_BATCH: i32 = 50;
-pub(in super::super) const DEFAULT_WINDOW: i32 = 500;
+pub(in crate::dlq_replay) const DEFAULT_BATCH: i32 = 50;
+pub(in crate::dlq_replay) const DEFAULT_WINDOW: i32 = 500;
 
 impl DlqReplaySpec {
     /// The pace with its defaults, checked against the pipeline's `maxRate`.
     ///
     /// # Errors
     /// All problems of the pace, each with what to write instead.
-    pub(crate) fn to_pace(&self, policy: &ReplayPolicy) -> Result<replay::RunPace, Vec<Problem>> {
+    pub fn to_pace(&self, policy: &ReplayPolicy) -> Result<replay::RunPace, Vec<Problem>> {
         self.validate_pace(policy, SettingNames::Fields)
     }
 
@@ -64,7 +64,7 @@ impl DlqReplaySpec {
     ///
     /// # Errors
     /// All problems of the guard, each with what to write instead.
-    pub(crate) fn to_guard(&self) -> Result<replay::RunGuard, Vec<Problem>> {
+    pub fn to_guard(&self) -> Result<replay::RunGuard, Vec<Problem>> {
         self.validate_guard(SettingNames::Fields)
     }
 

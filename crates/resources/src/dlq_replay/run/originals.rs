@@ -2,17 +2,17 @@
 
 use std::ops::RangeInclusive;
 
-use redrive_replay::dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
 use redrive_replay::plan::settings::RunSettings;
 use redrive_topology::names;
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::validate::{MAX_TTL, Problem};
 
 use super::places;
-use crate::resources::{DlqReplaySpec, Duration, ReplayOperation, ReplayPolicy};
+use crate::{DlqReplaySpec, Duration, ReplayOperation, ReplayPolicy};
 
 /// The field of a replay to which a problem with `replayPolicy.keepOriginals` is attributed.
-pub(in crate::resources::dlq_replay) const KEEP_ORIGINALS_FIELD: &str = "pipelineRef";
+pub(in crate::dlq_replay) const KEEP_ORIGINALS_FIELD: &str = "pipelineRef";
 
 /// In milliseconds.
 const RETENTIONS: RangeInclusive<i64> = 1_000..=MAX_TTL;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::resources::{DlqReplay, DlqReplaySpec, EditedTarget, ReplayTo, RetryPipelineSpec, TargetQueue};
+use crate::{DlqReplay, DlqReplaySpec, EditedTarget, ReplayTo, RetryPipelineSpec, TargetQueue};
 
 impl DlqReplaySpec {
     /// The spec with that queue as its target, so that the pipeline's policy and the grants apply to it.
-    pub(crate) fn routed(&self, pipeline: &RetryPipelineSpec) -> Self {
+    pub fn routed(&self, pipeline: &RetryPipelineSpec) -> Self {
         let mut routed = self.clone();
         if let [name] = self.named_work_queues(pipeline)[..]
             && *name != pipeline.source.queue.name
@@ -32,7 +32,7 @@ impl DlqReplaySpec {
 
 impl DlqReplay {
     /// The target as users see it. The plan shows whether the messages return to a queue that the selection names.
-    pub(crate) fn shown_target(&self) -> ReplayTo {
+    pub fn shown_target(&self) -> ReplayTo {
         let plan = self.status.as_ref().and_then(|status| status.plan.as_ref());
         let is_named =
             |name| self.spec.select.as_ref().is_some_and(|select| select.first_death_queues.contains(name));

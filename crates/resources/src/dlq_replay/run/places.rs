@@ -1,9 +1,9 @@
 //! Resolves the queue that a run reads and its target to names on the broker.
 
-use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
-use redrive_replay::words::BrokerWords;
 use redrive_topology::names;
 use redrive_topology::pipeline::{Pipeline, PipelineNames, REPLAY_LIMIT_CATEGORY};
 use redrive_topology::spec::Mode;
@@ -11,7 +11,7 @@ use redrive_topology::validate::Problem;
 
 use super::super::{DlqReplaySpec, ReplayFrom, ReplayTo};
 use super::add;
-use crate::resources::{ReplayPolicy, rules};
+use crate::{ReplayPolicy, rules};
 
 /// The queues of a run, by a pipeline or by the names that a user has given.
 pub(super) struct ReplayPlaces {

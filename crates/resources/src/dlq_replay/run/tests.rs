@@ -5,7 +5,7 @@ use redrive_topology::spec::Identity;
 use redrive_topology::validate::validate;
 
 use super::*;
-use crate::resources::RetryPipelineSpec;
+use crate::RetryPipelineSpec;
 
 const NAME: RunName<'static> = RunName { namespace: "shop", name: "orders-1", uid: "uid-1" };
 
@@ -99,11 +99,11 @@ fn minimal_replay_has_the_documented_defaults() {
             resources: replay::ReadResources::default()
         }
     );
-    let rewriting = replay::Rewriting {
+    let rewriting = Rewriting {
         work_queue: "orders".to_owned(),
         request: "shop/orders-1".to_owned(),
         run: "uid-1".to_owned(),
-        on_failure: replay::FailureHandling::DeadLetter,
+        on_failure: FailureHandling::DeadLetter,
         keep_expiration: false,
         idempotency: None,
         max_replays: 3,
@@ -149,7 +149,7 @@ approval: {approvedBy: b, maxMessages: 300, planHash: h}
     assert_eq!((run.guard.sample, run.guard.pause_above_target_depth), (20, Some(9)));
     assert_eq!(run.guard.wait_for_returns, std::time::Duration::from_secs(60));
     assert!(!run.guard.require_consumers && run.asked.allow_fanout && run.asked.keep_expiration);
-    assert_eq!((run.rewriting.on_failure, run.rewriting.max_replays), (replay::FailureHandling::Retry, 7));
+    assert_eq!((run.rewriting.on_failure, run.rewriting.max_replays), (FailureHandling::Retry, 7));
     assert_eq!(run.rewriting.replay_limit_queue.as_deref(), Some("orders.dlq.quarantine.replay-limit"));
     assert!(run.allow_body);
     assert_eq!(run.audit_headers, ["x-tenant-id"]);
@@ -403,7 +403,7 @@ fn string_headers_are_no_edit_and_are_hashed_only_if_they_are_set() {
 
 #[test]
 fn edit_that_a_released_crd_has_pruned_is_no_valid_replay() {
-    let released = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/crd-fields.tsv");
+    let released = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/released/f263f3a/crd-fields.tsv");
     let fields = std::fs::read_to_string(released).unwrap();
     let mut spec = replay("");
     spec.set_edit(from_yaml("{removeHeaders: [a]}")).unwrap();

@@ -1,30 +1,30 @@
 //! What differs for the replay of a pipeline without exchanges: its target, and the fields that don't apply.
 
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::message::broker::BrokerKind;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::validate::Problem;
 
 use super::super::{DlqReplaySpec, Expiration, ReplayFrom, ReplayTo};
-use crate::resources::{RetryPipelineSpec, TargetKind};
+use crate::{RetryPipelineSpec, TargetKind};
 
 impl RetryPipelineSpec {
     /// The queues in which this pipeline's messages can fail, including its replay topic.
-    pub(crate) fn to_queues(&self, checked: &Pipeline) -> PipelineQueues {
+    pub fn to_queues(&self, checked: &Pipeline) -> PipelineQueues {
         let mut queues = PipelineQueues::of(checked);
         queues.retry_queues.extend(self.broker.replay_topic().cloned());
         queues
     }
 
     /// Where a replay with `to.workQueue` publishes.
-    pub(crate) fn replay_queue(&self) -> &String {
+    pub fn replay_queue(&self) -> &String {
         self.broker.replay_topic().unwrap_or(&self.source.queue.name)
     }
 
     /// A replay topic has no live records, whose partitions a replay would have to match.
-    pub(crate) fn uses_replay_topic(&self, replay: &DlqReplaySpec) -> bool {
+    pub fn uses_replay_topic(&self, replay: &DlqReplaySpec) -> bool {
         self.broker.replay_topic().is_some() && replay.routed(self).to() == (ReplayTo::WorkQueue {})
     }
 
@@ -49,7 +49,7 @@ impl RetryPipelineSpec {
     }
 
     /// Admission can't refuse these fields, because it doesn't see the replay's pipeline.
-    pub(in crate::resources::dlq_replay) fn refuse_inapplicable_fields(
+    pub(in crate::dlq_replay) fn refuse_inapplicable_fields(
         &self,
         replay: &DlqReplaySpec,
     ) -> Result<(), Vec<Problem>> {
@@ -111,7 +111,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::resources::{DlqReplay, InvalidRun, RetryPipeline};
+    use crate::{DlqReplay, InvalidRun, RetryPipeline};
 
     fn to_settings(mut replay: Value) -> Result<RunSettings, InvalidRun> {
         // The replay topic counts as the target WorkQueue.

@@ -1,8 +1,8 @@
 use rstest::rstest;
 
 use super::*;
-use crate::resources::conditions::MAX_MESSAGE;
-use crate::resources::{DlqReplay, InvalidRun};
+use crate::conditions::MAX_MESSAGE;
+use crate::{DlqReplay, InvalidRun};
 
 fn pipeline(spec: &Value, patch: &Value) -> RetryPipeline {
     let mut object = json!({

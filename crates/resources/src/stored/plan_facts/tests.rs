@@ -3,10 +3,10 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::resources::DlqReplay;
+use crate::DlqReplay;
 
 fn read_released(path: &str) -> String {
-    std::fs::read_to_string(format!("{}/tests/released/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    std::fs::read_to_string(format!("{}/../../tests/released/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
 }
 
 /// `status.plan` of a replay, as the operator of 7f8b5ca has written it.

@@ -3,9 +3,9 @@
 use redrive_testkit::lab::Lab;
 use redrive_testkit::routing::Router;
 use redrive_testkit::world::{World, Write, writes};
+use redrive_topology::change_list::Step;
 use redrive_topology::diff::Diff;
 use redrive_topology::model::Args;
-use redrive_topology::plan::Step;
 use redrive_topology::spec::PipelineSpec;
 use redrive_topology::validate::Pipeline;
 
@@ -47,7 +47,7 @@ impl Bench {
 
     /// Approves the pending edit, if there is one.
     pub(super) fn consent(&mut self, pipeline: &Pipeline) {
-        if let Some(pending) = self.lab.diff(pipeline).plan.pending {
+        if let Some(pending) = self.lab.diff(pipeline).change_list.pending {
             self.lab.consent = Some(pending.hash);
         }
     }
@@ -61,7 +61,7 @@ impl Bench {
     pub(super) fn round(&mut self, pipeline: &Pipeline, dies: usize) -> Diff {
         let diff = self.lab.diff(pipeline);
         self.lab.inventory = diff.intended(&self.lab.inventory);
-        let all = self.lab.steps(&diff.plan);
+        let all = self.lab.steps(&diff.change_list);
         let all = all
             .iter()
             .flat_map(|planned| writes(&planned.step).into_iter().map(move |write| (planned, write)));
@@ -76,7 +76,7 @@ impl Bench {
             }
         }
         self.lab.finish(&diff);
-        for moved in &diff.plan.moves {
+        for moved in &diff.change_list.moves {
             let from = &self.lab.world.observed.queues[&moved.from];
             let to = &self.lab.world.observed.queues[&moved.to];
             let (count, sum) = (from.totals.messages.expect("known"), to.totals.messages.expect("known"));
@@ -96,13 +96,13 @@ impl Bench {
     pub(super) fn finish(&mut self, pipeline: &Pipeline) {
         for _ in 0..ROUNDS {
             let diff = self.round(pipeline, usize::MAX);
-            assert_eq!(diff.plan.blocked, [], "{}", diff.plan);
+            assert_eq!(diff.change_list.blocked, [], "{}", diff.change_list);
             assert_eq!(self.held(), self.total, "no message is lost");
-            if diff.plan.is_empty() {
+            if diff.change_list.is_empty() {
                 return;
             }
         }
-        panic!("it does not settle:\n{}", self.lab.plan(pipeline));
+        panic!("it does not settle:\n{}", self.lab.change_list(pipeline));
     }
 }
 
@@ -112,5 +112,5 @@ fn check_inflow(world: &World, write: &Write, diff: &Diff) {
     let [outcome] = outcomes.as_slice() else { panic!("{outcomes:?}") };
     let right =
         ["orders", "orders.moving"].iter().any(|queue| outcome.len() == 1 && outcome.contains(*queue));
-    assert!(right, "{outcome:?} after {write:?} in\n{}", diff.plan);
+    assert!(right, "{outcome:?} after {write:?} in\n{}", diff.change_list);
 }

@@ -65,7 +65,7 @@ fn supported_edits_are_applied_without_approval() {
         let mut lab = lab_with(&before);
         let after = with(&before, edit);
         let diff = lab.settle(&checked(&after));
-        assert!(diff.plan.is_empty(), "{name}: {}", diff.plan);
+        assert!(diff.change_list.is_empty(), "{name}: {}", diff.change_list);
         assert_eq!(lab.applied, Some(after), "{name}");
     }
 }
@@ -81,7 +81,7 @@ fn client_retry_queues_named_by_delay_are_kept_after_an_edit() {
     let mut lab = lab_with(&before);
     let after = with(&before, |spec| spec.delays = Delays::List(vec![5_000, 60_000]));
     let diff = lab.settle(&checked(&after));
-    assert!(diff.plan.is_empty(), "{}", diff.plan);
+    assert!(diff.change_list.is_empty(), "{}", diff.change_list);
     for name in ["orders.wait.5s", "orders.wait.30s", "orders.wait.1m"] {
         assert!(lab.world.observed.queues.contains_key(name), "{name}");
         assert!(lab.inventory.contains_key(&ObjectKey::Queue(name.into())), "{name}");

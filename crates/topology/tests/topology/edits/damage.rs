@@ -59,7 +59,7 @@ fn pipeline_created_again_during_a_recreation_strands_no_message() {
                 let mut bench = bench.clone();
                 let pipeline = create_again(&mut bench, spec);
                 // A recreation of queues that clients use needs approval again.
-                bench.lab.consent = bench.lab.diff(&pipeline).plan.pending.map(|pending| pending.hash);
+                bench.lab.consent = bench.lab.diff(&pipeline).change_list.pending.map(|pending| pending.hash);
                 bench.finish(&pipeline);
                 assert_nothing_stranded(&bench, &pipeline, &what);
             }
@@ -118,7 +118,11 @@ fn assert_no_dead_letter_is_held(bench: &Bench, pipeline: &Pipeline, what: &str)
     let world = &bench.lab.world;
     if world.observed.queues.contains_key(&pipeline.spec.source.queue) {
         for (death, fates) in ways(world, pipeline, &deaths(&[pipeline], &[0, 1].into())) {
-            assert!(!fates.contains(&Fate::Held), "{what}: {death:?} in\n{}", bench.lab.plan(pipeline));
+            assert!(
+                !fates.contains(&Fate::Held),
+                "{what}: {death:?} in\n{}",
+                bench.lab.change_list(pipeline)
+            );
         }
     }
 }
@@ -131,7 +135,7 @@ fn assert_repaired(bench: &Bench, pipeline: &Pipeline, when: &str) {
         for _ in 0..3 {
             // Without its temporary queue a recreation starts over, and needs approval again.
             bench.consent(pipeline);
-            if bench.round(pipeline, usize::MAX).plan.steps.is_empty() {
+            if bench.round(pipeline, usize::MAX).change_list.steps.is_empty() {
                 assert_no_dead_letter_is_held(&bench, pipeline, &what);
             }
         }
@@ -239,7 +243,7 @@ fn deletions_of_an_operator_that_was_killed_are_no_drift() {
             let mut bench = Bench::on_the_way(&before, &after, 5, rounds);
             let diff = bench.lab.diff(&after);
             bench.lab.inventory = diff.intended(&bench.lab.inventory);
-            for planned in bench.lab.steps(&diff.plan) {
+            for planned in bench.lab.steps(&diff.change_list) {
                 for write in writes(&planned.step) {
                     bench.lab.world.write(&write).unwrap();
                 }
@@ -268,7 +272,7 @@ fn a_queue_that_was_about_to_be_deleted_is_not_forgotten_with_its_marker() {
     let after = checked(&with(&orders(), |spec| spec.dead_letter.template = "{queue}.dead".into()));
     let deletes_it = |bench: &Bench| {
         let deleted = Some(ObjectKey::Queue("orders.dlq".into()));
-        bench.lab.diff(&after).plan.steps.iter().any(|planned| planned.step.deleted() == deleted)
+        bench.lab.diff(&after).change_list.steps.iter().any(|planned| planned.step.deleted() == deleted)
     };
     let mut bench =
         (0..12).map(|rounds| Bench::on_the_way(&orders(), &after, 5, rounds)).find(deletes_it).unwrap();
@@ -362,7 +366,7 @@ fn takeover_during_a_recreation_stops_all_writes_of_the_previous_owner() {
             bench.consent(&pipeline);
             bench.round(&pipeline, usize::MAX);
             old.world = bench.lab.world.clone();
-            assert_eq!(old.diff(&after).plan.steps, [], "{what}");
+            assert_eq!(old.diff(&after).change_list.steps, [], "{what}");
             assert_eq!(old.removal(true, |removal| removal.delete()).steps, [], "{what}");
             bench.finish(&pipeline);
             assert_nothing_stranded(&bench, &pipeline, &what);
@@ -388,7 +392,7 @@ fn removed_quarantine_with_messages_is_reported_even_if_unmarked_or_unavailable(
             let retired = retired_queues::list(&diff, observed);
             assert!(retired.iter().any(|queue| queue.name == QUEUE && queue.strands_messages), "{kind}");
             let down = QueueFindings { unavailable: [QUEUE.to_owned()].into(), ..QueueFindings::default() };
-            assert_eq!(troubles(&diff.desired, &diff.plan.draining, &down).len(), 1);
+            assert_eq!(troubles(&diff.desired, &diff.change_list.draining, &down).len(), 1);
             let marker =
                 observed.bindings_to(&Destination::Queue(QUEUE.into())).next().expect("marked").clone();
             bench.lab.world.write(&Write::Unbind(marker)).expect("deleted by hand");

@@ -7,8 +7,8 @@ use redrive_testkit::full::sample;
 use redrive_testkit::lab::{Lab, checked, orders};
 use redrive_testkit::routing::Router;
 use redrive_testkit::world::{Write, mix};
+use redrive_topology::change_list::{BlockedBy, Step};
 use redrive_topology::model::{Args, ObjectKey, QueueType};
-use redrive_topology::plan::{BlockedBy, Step};
 use redrive_topology::spec::{BindingSpec, Delays, ExchangeSpec, Mode, PipelineSpec, SettingsSpec};
 use redrive_topology::validate::Pipeline;
 
@@ -64,13 +64,17 @@ fn policies_with_numbers(spec: &mut PipelineSpec) {
 /// The pending plan's hash.
 pub(super) fn asked(lab: &Lab, pipeline: &Pipeline, name: &str) -> String {
     let diff = lab.diff(pipeline);
-    assert!(!diff.plan.blocked.is_empty(), "{name} waits: {}", diff.plan);
-    for blocked in &diff.plan.blocked {
+    assert!(!diff.change_list.blocked.is_empty(), "{name} waits: {}", diff.change_list);
+    for blocked in &diff.change_list.blocked {
         assert_eq!(blocked.by, BlockedBy::AwaitsConsent, "{name}: {blocked}");
     }
-    assert_eq!(diff.plan.steps, [], "{name}");
-    let pending = diff.plan.pending.expect("a plan to consent to");
-    assert!(diff.plan.blocked[0].why.contains(&pending.hash), "{name}: {}", diff.plan.blocked[0]);
+    assert_eq!(diff.change_list.steps, [], "{name}");
+    let pending = diff.change_list.pending.expect("a plan to consent to");
+    assert!(
+        diff.change_list.blocked[0].why.contains(&pending.hash),
+        "{name}: {}",
+        diff.change_list.blocked[0]
+    );
     pending.hash
 }
 
@@ -130,7 +134,7 @@ fn dead_letter_queues_are_recreated_if_the_operator_is_killed_at_any_write() {
         let after = checked(&with(&before, edit));
         for seed in seeds() {
             let mut bench = Bench::new(&before, seed);
-            assert_eq!(bench.lab.diff(&after).plan.blocked, [], "{name}");
+            assert_eq!(bench.lab.diff(&after).change_list.blocked, [], "{name}");
             for turn in 0..40 {
                 bench.round(&after, usize::try_from(mix(seed, turn) % 4).expect("small"));
             }
@@ -176,7 +180,7 @@ fn renamed_exchange_routes_messages_throughout_the_recreation() {
     // The old exchange is being removed, so its route is not checked.
     bench.is_damaged = true;
     for _ in 0..ROUNDS {
-        let is_done = bench.round(&after, usize::MAX).plan.is_empty();
+        let is_done = bench.round(&after, usize::MAX).change_list.is_empty();
         let outcomes = Router::new(&bench.lab.world.observed).route("shop", &Args::new(), "orders.created");
         assert!(outcomes.len() == 1 && outcomes.iter().all(|queues| queues.len() == 1), "{outcomes:?}");
         assert_eq!(bench.held(), bench.total, "no message is lost");
@@ -184,7 +188,7 @@ fn renamed_exchange_routes_messages_throughout_the_recreation() {
             return assert_as_new(&bench.lab, &after, "renamed exchange");
         }
     }
-    panic!("it does not settle:\n{}", bench.lab.plan(&after));
+    panic!("it does not settle:\n{}", bench.lab.change_list(&after));
 }
 
 #[test]
@@ -201,7 +205,7 @@ fn edit_reverted_during_a_recreation_restores_the_original_queues() {
             // The revert counts as an edit, although its spec was applied before.
             bench.lab.applied = None;
             // Queues that were already recreated are recreated again.
-            bench.lab.consent = bench.lab.diff(&then).plan.pending.map(|pending| pending.hash);
+            bench.lab.consent = bench.lab.diff(&then).change_list.pending.map(|pending| pending.hash);
             bench.finish(&then);
             assert_as_new(&bench.lab, &then, name);
         }
@@ -221,8 +225,8 @@ fn pipeline_deleted_during_a_recreation_leaves_no_queue_or_exchange() {
             }
             // An object that was still a destination is deleted in the next pass.
             for _ in 0..3 {
-                let plan = bench.lab.removal(false, |removal| removal.delete());
-                bench.lab.world.apply(&plan);
+                let change_list = bench.lab.removal(false, |removal| removal.delete());
+                bench.lab.world.apply(&change_list);
             }
             let observed = &bench.lab.world.observed;
             assert_eq!(observed.queues.len(), 0, "{name} {rounds}: {:?}", observed.queues.keys());
@@ -240,8 +244,8 @@ fn foreign_binding_blocks_a_recreation_until_the_spec_lists_it() {
     strange.routing_key = "theirs".into();
     lab.world.write(&Write::Bind(strange)).expect("bound");
     let diff = lab.diff(&checked(&with(&orders(), application)));
-    let text = diff.plan.blocked[0].to_string();
-    assert_eq!(diff.plan.blocked[0].by, BlockedBy::NotSupportedYet, "{text}");
+    let text = diff.change_list.blocked[0].to_string();
+    assert_eq!(diff.change_list.blocked[0].by, BlockedBy::NotSupportedYet, "{text}");
     assert!(text.contains("\"theirs\"") && text.contains("list it in source.bindings"), "{text}");
     // Listing the binding in the same edit is enough.
     let listed = |spec: &mut PipelineSpec| {
@@ -250,7 +254,7 @@ fn foreign_binding_blocks_a_recreation_until_the_spec_lists_it() {
         spec.source.bindings.push(binding);
     };
     let diff = lab.diff(&checked(&with(&orders(), listed)));
-    assert!(diff.plan.pending.is_some(), "{}", diff.plan);
+    assert!(diff.change_list.pending.is_some(), "{}", diff.change_list);
 }
 
 #[test]
@@ -259,9 +263,9 @@ fn adopted_queue_is_not_recreated() {
     let key = ObjectKey::Queue("orders".into());
     lab.inventory.get_mut(&key).expect("recorded").state = redrive_topology::ownership::RecordState::Adopted;
     let diff = lab.diff(&checked(&with(&orders(), application)));
-    let text = diff.plan.blocked[0].to_string();
+    let text = diff.change_list.blocked[0].to_string();
     assert!(text.contains("queue orders was adopted or is shared"), "{text}");
-    assert_eq!(diff.plan.pending, None);
+    assert_eq!(diff.change_list.pending, None);
 }
 
 #[test]
@@ -270,7 +274,7 @@ fn different_edits_have_different_approval_hashes() {
     let hashes: BTreeSet<String> =
         [application as Change, |spec: &mut PipelineSpec| spec.settings = SettingsSpec::Arguments]
             .into_iter()
-            .filter_map(|edit| lab.diff(&checked(&with(&orders(), edit))).plan.pending)
+            .filter_map(|edit| lab.diff(&checked(&with(&orders(), edit))).change_list.pending)
             .map(|pending| pending.hash)
             .collect();
     assert_eq!(hashes.len(), 2, "{hashes:?}");
@@ -304,14 +308,17 @@ fn no_route_leads_to_a_new_queue_that_does_not_respond() {
         let mut lab = Bench::on_the_way(&before, &after, 5, 0).lab;
         let diff = lab.diff(&after);
         lab.inventory = diff.intended(&lab.inventory);
-        for planned in diff.plan.steps {
+        for planned in diff.change_list.steps {
             if let Step::CreateQueue { queue, .. } = planned.step {
                 lab.world.observed.unavailable.insert(queue.name.clone());
                 lab.world.write(&Write::PutQueue(queue)).expect("declared");
             }
         }
-        let plan = lab.diff(&after).plan;
-        assert!(plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable), "{name}: {plan}");
-        assert_eq!(plan.steps, [], "{name}");
+        let change_list = lab.diff(&after).change_list;
+        assert!(
+            change_list.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable),
+            "{name}: {change_list}"
+        );
+        assert_eq!(change_list.steps, [], "{name}");
     }
 }

@@ -2,8 +2,8 @@
 
 use redrive_testkit::lab::{Lab, checked, orders};
 use redrive_testkit::world::Write;
+use redrive_topology::change_list::BlockedBy;
 use redrive_topology::model::{Arg, ObjectKey, Queue, QueueType};
-use redrive_topology::plan::BlockedBy;
 use redrive_topology::spec::{
     BindingSpec, Delays, ExchangeSpec, JitterSpec, Mode, PipelineSpec, SettingsSpec, SourceOwnership,
 };
@@ -28,23 +28,25 @@ fn assert_refused(before: Change, edit: Change, sentence: &str, instead: &str) {
     let (shape, inventory) = (lab.world.shape(), lab.inventory.clone());
     for spec in [after.clone(), with(&after, more)] {
         let diff = lab.round(&checked(&spec), |_, _| {});
-        let [blocked] = diff.plan.blocked.as_slice() else { panic!("{sentence}: {}", diff.plan) };
+        let [blocked] = diff.change_list.blocked.as_slice() else {
+            panic!("{sentence}: {}", diff.change_list)
+        };
         let text = blocked.to_string();
         // An edit that a user can approve is reported as waiting for approval.
-        let (by, then) = match &diff.plan.pending {
+        let (by, then) = match &diff.change_list.pending {
             Some(_) => (BlockedBy::AwaitsConsent, "recreates"),
             None => (BlockedBy::NotSupportedYet, "is not supported yet"),
         };
         assert_eq!(blocked.by, by, "{text}");
         assert!(text.starts_with(&format!("{sentence} {then}")), "{sentence}: {text}");
         assert!(text.contains(instead) && text.contains("or revert the edit"), "{sentence}: {text}");
-        assert_eq!(diff.plan.steps, [], "{sentence}");
-        assert_eq!(diff.plan.draining, Vec::<String>::new(), "{sentence}");
+        assert_eq!(diff.change_list.steps, [], "{sentence}");
+        assert_eq!(diff.change_list.draining, Vec::<String>::new(), "{sentence}");
         assert_eq!(diff.inventory, inventory, "{sentence}");
         assert_eq!(diff.missing, [], "{sentence}");
     }
     let back = lab.settle(&checked(&before));
-    assert!(back.plan.is_empty(), "{sentence}: {}", back.plan);
+    assert!(back.change_list.is_empty(), "{sentence}: {}", back.change_list);
     assert_eq!(lab.world.shape(), shape, "{sentence}");
 }
 
@@ -180,8 +182,8 @@ fn edit_to_or_from_mode_native_is_refused_with_settings_as_arguments() {
     ] {
         let before = with(&orders(), before);
         let diff = lab_with(&before).diff(&checked(&with(&before, edit)));
-        assert!(diff.plan.to_string().contains(sentence), "{sentence}: {}", diff.plan);
-        assert_eq!(diff.plan.steps, [], "{sentence}");
+        assert!(diff.change_list.to_string().contains(sentence), "{sentence}: {}", diff.change_list);
+        assert_eq!(diff.change_list.steps, [], "{sentence}");
     }
 }
 
@@ -221,7 +223,12 @@ fn ownership_edit_between_managed_and_external_is_refused() {
     let mut lab = lab_with(&before);
     lab.proven_empty.insert("orders".into());
     let diff = lab.diff(&checked(&with(&before, external)));
-    assert_eq!((diff.plan.steps.len(), diff.plan.draining.len()), (0, 0), "{}", diff.plan);
+    assert_eq!(
+        (diff.change_list.steps.len(), diff.change_list.draining.len()),
+        (0, 0),
+        "{}",
+        diff.change_list
+    );
 }
 
 #[test]
@@ -244,9 +251,9 @@ fn edit_of_several_fields_reports_each_refused_field() {
         spec.source.message_ttl = None;
     };
     let diff = lab.diff(&checked(&with(&orders(), edit)));
-    let objects: Vec<&str> = diff.plan.blocked.iter().map(|blocked| blocked.object.as_str()).collect();
+    let objects: Vec<&str> = diff.change_list.blocked.iter().map(|blocked| blocked.object.as_str()).collect();
     assert_eq!(objects, ["spec.source.queue.maxLength", "spec.source.queue.messageTTL"]);
-    assert_eq!(diff.plan.steps, [], "nor is what could be carried out");
+    assert_eq!(diff.change_list.steps, [], "nor is what could be carried out");
 }
 
 /// A difference that no edit has caused is a mismatch, even during an unrelated edit.
@@ -260,12 +267,12 @@ fn foreign_change_is_a_mismatch_and_not_an_edit() {
     let longer: Change = |spec| spec.delays = Delays::List(vec![5_000, 30_000, 60_000]);
     for spec in [orders(), with(&orders(), longer)] {
         let diff = lab.diff(&checked(&spec));
-        let [blocked] = diff.plan.blocked.as_slice() else { panic!("{}", diff.plan) };
+        let [blocked] = diff.change_list.blocked.as_slice() else { panic!("{}", diff.change_list) };
         assert_eq!((blocked.by, blocked.object.as_str()), (BlockedBy::ArgumentMismatch, "queue orders.dlq"));
     }
     // The drift does not block an unrelated edit.
     let diff = lab.diff(&checked(&with(&orders(), longer)));
-    assert!(diff.plan.to_string().contains("+ queue    orders.retry.2"), "{}", diff.plan);
+    assert!(diff.change_list.to_string().contains("+ queue    orders.retry.2"), "{}", diff.change_list);
 
     let mut lab = lab_with(&orders());
     lab.world
@@ -276,7 +283,7 @@ fn foreign_change_is_a_mismatch_and_not_an_edit() {
         .arguments
         .insert("x-max-age".into(), 1.into());
     let diff = lab.diff(&checked(&with(&orders(), longer)));
-    assert_eq!(diff.plan.blocked[0].by, BlockedBy::ArgumentMismatch, "{}", diff.plan);
+    assert_eq!(diff.change_list.blocked[0].by, BlockedBy::ArgumentMismatch, "{}", diff.change_list);
 }
 
 #[test]
@@ -290,7 +297,7 @@ fn difference_from_an_applied_spec_is_a_mismatch_and_not_an_edit() {
         .expect("a tier")
         .arguments
         .insert("x-message-ttl".into(), 1.into());
-    let by = |lab: &Lab| lab.diff(&checked(&spec)).plan.blocked[0].by;
+    let by = |lab: &Lab| lab.diff(&checked(&spec)).change_list.blocked[0].by;
     assert_eq!(by(&lab), BlockedBy::ArgumentMismatch);
     lab.applied = None;
     assert_eq!(by(&lab), BlockedBy::AwaitsConsent);

@@ -92,7 +92,7 @@ impl Series {
     fn round(&mut self, dies: usize) -> Diff {
         self.bench.consent(&self.pipeline);
         let diff = self.bench.round(&self.pipeline, dies);
-        if diff.plan.steps.is_empty() && diff.plan.blocked.is_empty() && !diff.recreates {
+        if diff.change_list.steps.is_empty() && diff.change_list.blocked.is_empty() && !diff.recreates {
             self.bench.lab.applied = Some(self.pipeline.spec.clone());
         }
         diff
@@ -140,36 +140,36 @@ impl Series {
         let mut quiet = 0;
         for _ in 0..60 {
             let diff = self.round(usize::MAX);
-            quiet = if diff.plan.steps.is_empty() { quiet + 1 } else { 0 };
+            quiet = if diff.change_list.steps.is_empty() { quiet + 1 } else { 0 };
             if quiet == 4 {
                 return diff;
             }
         }
-        panic!("it does not settle:\n{}", self.bench.lab.plan(&self.pipeline));
+        panic!("it does not settle:\n{}", self.bench.lab.change_list(&self.pipeline));
     }
 
     fn assert_nothing_is_forgotten_or_held(&self, diff: &Diff) {
-        let (world, plan) = (&self.bench.lab.world, &diff.plan);
+        let (world, change_list) = (&self.bench.lab.world, &diff.change_list);
         assert_eq!(self.bench.held(), self.bench.total);
         let retired = retired_queues::list(diff, &world.observed);
         for (name, _) in world.observed.queues.iter().filter(|(_, queue)| queue.totals.messages != Some(0)) {
             assert!(
                 diff.inventory.contains_key(&ObjectKey::Queue(name.clone())),
-                "{name} is forgotten:\n{plan}"
+                "{name} is forgotten:\n{change_list}"
             );
             let is_wanted = diff.desired.queues.iter().any(|wanted| wanted.queue.name == *name);
             let is_reported = retired.iter().any(|queue| queue.name == *name && queue.strands_messages);
             let returns_them = returns(world).contains_key(name);
             assert!(
-                is_wanted || is_reported || returns_them || !plan.blocked.is_empty(),
-                "{name} is stranded:\n{plan}"
+                is_wanted || is_reported || returns_them || !change_list.blocked.is_empty(),
+                "{name} is stranded:\n{change_list}"
             );
         }
-        if plan.blocked.is_empty() {
+        if change_list.blocked.is_empty() {
             let out = ways(world, &self.pipeline, &deaths(&[&self.pipeline], &[0, 1].into())).into_values();
             assert!(
                 out.chain(returns(world).into_values()).all(|fates| !fates.contains(&Fate::Held)),
-                "held:\n{plan}"
+                "held:\n{change_list}"
             );
         }
     }

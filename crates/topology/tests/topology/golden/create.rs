@@ -59,11 +59,11 @@ fn create_with_settings_as_arguments() {
 #[test]
 fn create_with_an_external_work_queue() {
     let lab = lab_with(&[queue("orders", QueueType::Quorum, &[])]);
-    golden("create-external", &lab.plan(&checked(&external())));
+    golden("create-external", &lab.change_list(&checked(&external())));
     golden("create-external-missing", &created(NEW, &external()));
     let own_way = [("x-dead-letter-exchange", Arg::from("legacy"))];
     let lab = lab_with(&[queue("orders", QueueType::Quorum, &own_way)]);
-    golden("create-external-own-way", &lab.plan(&checked(&external())));
+    golden("create-external-own-way", &lab.change_list(&checked(&external())));
 }
 
 #[test]

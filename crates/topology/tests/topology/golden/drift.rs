@@ -65,5 +65,5 @@ fn a_queue_that_was_declared_by_hand_with_other_arguments_is_left_alone() {
     golden("mismatch-recreated", &repaired(&[Write::DeleteQueue("orders.dlq".into()), other]));
     let odd = [("x-message-ttl", Arg::from(1))];
     let lab = lab_with(&[queue("orders.retry.1", QueueType::Quorum, &odd)]);
-    golden("mismatch-first-time", &lab.plan(&checked(&orders())));
+    golden("mismatch-first-time", &lab.change_list(&checked(&orders())));
 }

@@ -29,7 +29,7 @@ fn removed_tier_drains_while_it_holds_messages() {
     lab.world.fill("orders.retry.1", 2);
     lab.round(&shorter, |_, _| {});
     lab.round(&shorter, |_, _| {});
-    golden("edit-tier-draining", &lab.plan(&shorter));
+    golden("edit-tier-draining", &lab.change_list(&shorter));
 }
 
 #[test]

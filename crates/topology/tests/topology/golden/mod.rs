@@ -29,7 +29,7 @@ fn golden(name: &str, text: &str) {
 }
 
 fn created(version: (u32, u32, u32), spec: &PipelineSpec) -> String {
-    Lab::new(version).plan(&checked(spec))
+    Lab::new(version).change_list(&checked(spec))
 }
 
 /// The change lists of all rounds of an edit.
@@ -38,8 +38,8 @@ fn rounds(lab: &mut Lab, spec: &PipelineSpec) -> String {
     let mut text = String::new();
     for round in 1..=lab::MAX_ROUNDS {
         let diff = lab.round(&pipeline, |_, _| {});
-        writeln!(text, "# round {round}\n{}", diff.plan).expect("text");
-        if diff.plan.steps.is_empty() && diff.plan.draining.is_empty() {
+        writeln!(text, "# round {round}\n{}", diff.change_list).expect("text");
+        if diff.change_list.steps.is_empty() && diff.change_list.draining.is_empty() {
             break;
         }
     }

@@ -11,14 +11,14 @@ use crate::golden::{NEW, external, golden, lab_with, queue, rounds};
 fn conflicts_write_nothing() {
     let dlq = [("x-delivery-limit", Arg::from(-1)), ("x-overflow", Arg::from("reject-publish"))];
     let mut lab = lab_with(&[queue("orders.dlq", QueueType::Quorum, &dlq)]);
-    golden("conflict-unmarked", &lab.plan(&checked(&orders())));
+    golden("conflict-unmarked", &lab.change_list(&checked(&orders())));
     lab.world.write(&Write::PutExchange(owner_exchange())).expect("the owner exchange");
     let mark = marker(&identity("billing"), Destination::Queue("orders.dlq".into()));
     lab.world.write(&Write::Bind(mark)).expect("a marker");
-    golden("conflict-owned", &lab.plan(&checked(&orders())));
+    golden("conflict-owned", &lab.change_list(&checked(&orders())));
     let mut lab = Lab::new(NEW);
     lab.contested.insert(ObjectKey::Queue("orders".into()), "shop/billing".into());
-    golden("conflict-contested", &lab.plan(&checked(&orders())));
+    golden("conflict-contested", &lab.change_list(&checked(&orders())));
 }
 
 #[test]

@@ -29,10 +29,10 @@ fn dangerous_policies_are_refused() {
         let mut foreign = policy("theirs", 5, &[(key, value)]);
         foreign.apply_to = if key == "alternate-exchange" { ApplyTo::Exchanges } else { ApplyTo::Queues };
         lab.world.observed.policies.push(foreign.clone());
-        let mut text = format!("# as a user policy\n{}", lab.plan(&checked(&orders())));
+        let mut text = format!("# as a user policy\n{}", lab.change_list(&checked(&orders())));
         lab.world.observed.policies.clear();
         lab.world.observed.operator_policies = Some(vec![foreign]);
-        write!(text, "# as an operator policy\n{}", lab.plan(&checked(&orders()))).expect("text");
+        write!(text, "# as an operator policy\n{}", lab.change_list(&checked(&orders()))).expect("text");
         let refused = text.lines().filter(|line| line.starts_with('!') || line.starts_with('#'));
         let refused: Vec<&str> = refused.collect();
         golden(&format!("danger-{key}"), &format!("{}\n", refused.join("\n")));
@@ -45,10 +45,10 @@ fn overriding_policy_blocks_a_new_pipeline_and_is_reported_for_an_existing_one()
     let theirs =
         Policy { pattern: "^orders$".into(), ..policy("theirs", 10, &[("consumer-timeout", 60_000.into())]) };
     lab.world.observed.policies.push(theirs.clone());
-    let mut text = format!("# at first\n{}", lab.plan(&checked(&orders())));
+    let mut text = format!("# at first\n{}", lab.change_list(&checked(&orders())));
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.world.observed.policies.push(theirs);
-    write!(text, "# later\n{}", lab.plan(&checked(&orders()))).expect("text");
+    write!(text, "# later\n{}", lab.change_list(&checked(&orders()))).expect("text");
     golden("policy-hidden", &text);
 }
 
@@ -61,11 +61,12 @@ fn policy_of_a_shared_work_queue_has_the_highest_priority() {
         Policy { priority, ..policy("theirs", 0, &keys) }
     };
     let mut lab = Lab::with(NEW, &checked(&spec));
-    let mut text = format!("# alone\n{}", lab.plan(&checked(&spec)));
+    let mut text = format!("# alone\n{}", lab.change_list(&checked(&spec)));
     for priority in [1, 5_000_000] {
         lab.world.observed.policies.retain(|policy| policy.name != "theirs");
         lab.world.observed.policies.push(theirs(priority));
-        write!(text, "# beside one of priority {priority}\n{}", lab.plan(&checked(&spec))).expect("text");
+        write!(text, "# beside one of priority {priority}\n{}", lab.change_list(&checked(&spec)))
+            .expect("text");
     }
     golden("policy-shared", &text);
 }
@@ -84,8 +85,8 @@ fn work_queue_declared_by_its_application_is_used_or_reported_with_a_remedy() {
             let mut spec = orders();
             spec.source.ownership = ownership;
             let lab = lab_with(std::slice::from_ref(&queue));
-            let plan = lab.plan(&checked(&spec)).to_string();
-            let said = plan.lines().find(|line| line.starts_with('!')).unwrap_or("it is used");
+            let change_list = lab.change_list(&checked(&spec)).to_string();
+            let said = change_list.lines().find(|line| line.starts_with('!')).unwrap_or("it is used");
             writeln!(text, "{what}, {ownership:?}\n  {said}").expect("text");
         }
     }
@@ -96,12 +97,12 @@ fn work_queue_declared_by_its_application_is_used_or_reported_with_a_remedy() {
 fn policy_of_an_external_work_queue_is_merged_only_on_request_and_if_safe() {
     let own = Policy { pattern: "^orders$".into(), ..policy("theirs", 1, &[("max-length", 1_000.into())]) };
     let mut lab = lab_with(&[queue("orders", QueueType::Quorum, &[]), Write::PutPolicy(own)]);
-    let mut text = format!("# refused\n{}", lab.plan(&checked(&external())));
+    let mut text = format!("# refused\n{}", lab.change_list(&checked(&external())));
     let merging = PipelineSpec { merge_policy: true, ..external() };
-    write!(text, "# merged\n{}", lab.plan(&checked(&merging))).expect("text");
+    write!(text, "# merged\n{}", lab.change_list(&checked(&merging))).expect("text");
     for (key, value) in [("overflow", Arg::from("drop-head")), ("expires", 1_000.into())] {
         lab.world.observed.policies[0].definition = [(key.to_owned(), value)].into();
-        write!(text, "# with {key}\n{}", lab.plan(&checked(&merging))).expect("text");
+        write!(text, "# with {key}\n{}", lab.change_list(&checked(&merging))).expect("text");
     }
     golden("merge-policy", &text);
 }
@@ -117,7 +118,7 @@ fn all_conflicting_policy_keys_are_reported_together() {
     let own = Policy { pattern: "^orders$".into(), ..policy("theirs", 0, &keys) };
     let lab = lab_with(&[queue("orders", QueueType::Quorum, &[]), Write::PutPolicy(own)]);
     let mode = Mode::Native { min: 1_000, max: 10_000, attempts: 2 };
-    let plan = lab.plan(&checked(&PipelineSpec { merge_policy: true, mode, ..external() }));
+    let change_list = lab.change_list(&checked(&PipelineSpec { merge_policy: true, mode, ..external() }));
     let all = "delayed-retry-max to 300000, delayed-retry-min to 5000, delivery-limit to 5";
-    assert!(plan.contains(all), "{plan}");
+    assert!(change_list.contains(all), "{change_list}");
 }

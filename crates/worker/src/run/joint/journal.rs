@@ -4,8 +4,8 @@ use futures::future::BoxFuture;
 use redrive_replay::engine::outcome::Checkpoint;
 
 use super::JointMember;
-use crate::replay_worker::audit::{AuditFile, AuditSubject};
-use crate::replay_worker::transfer::{JournalError, MovedMessage, TransferJournal};
+use crate::audit::{AuditFile, AuditSubject};
+use crate::transfer::{JournalError, MovedMessage, TransferJournal};
 
 pub(super) struct JointJournal<'a> {
     file: &'a AuditFile,

@@ -20,6 +20,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use futures::StreamExt;
+use redrive_brokers::interface::ScanError;
 use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
 use redrive_replay::run::{Part, PartActivity, ReplayStage};
 use redrive_topology::finding_code::FindingCode;
@@ -29,18 +30,17 @@ use tokio_util::task::AbortOnDropHandle;
 use self::journal::JointJournal;
 use super::host::RunWorkers;
 use super::{Worker, WorkerEnd};
-use crate::brokers::interface::ScanError;
-use crate::replay_worker::WorkerPlan;
-use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail};
-use crate::replay_worker::store::ReplayStore;
+use crate::WorkerPlan;
+use crate::audit::{AuditFile, AuditSubject, AuditTrail};
+use crate::store::ReplayStore;
 
 /// The maximum number of parts in one joint run. Each watches its target through the management API.
-pub(crate) const MAX_JOINT_PARTS: usize = 32;
+pub const MAX_JOINT_PARTS: usize = 32;
 
-pub(crate) struct JointPlan {
-    pub(crate) plan: WorkerPlan,
-    pub(crate) store: Arc<dyn ReplayStore>,
-    pub(crate) subject: AuditSubject,
+pub struct JointPlan {
+    pub plan: WorkerPlan,
+    pub store: Arc<dyn ReplayStore>,
+    pub subject: AuditSubject,
 }
 
 impl JointPlan {
@@ -64,7 +64,7 @@ struct JointMember {
     _store_exchange: AbortOnDropHandle<()>,
 }
 
-pub(crate) struct JointRun {
+pub struct JointRun {
     /// The parts without an outcome, by their position in the list of plans.
     members: BTreeMap<usize, (JointMember, Part)>,
     audit_file: Arc<AuditFile>,
@@ -73,7 +73,7 @@ pub(crate) struct JointRun {
 impl JointRun {
     /// Starts the parts that can move together. Their plans must be for one queue, and differ only in their messages and
     /// targets. A part that can't start is left to [`super::work`], which reports the reason.
-    pub(crate) async fn start(plans: Vec<JointPlan>, audit_file: Arc<AuditFile>) -> Self {
+    pub async fn start(plans: Vec<JointPlan>, audit_file: Arc<AuditFile>) -> Self {
         let candidates = Vec::from_iter(plans.into_iter().enumerate().filter(|(_, plan)| plan.can_join()));
         let mut joint = Self { members: BTreeMap::new(), audit_file };
         if candidates.len() > 1 {
@@ -112,12 +112,12 @@ impl JointRun {
     }
 
     /// The positions of the parts that have no outcome yet. After [`Self::run`], only those that have begun to move.
-    pub(crate) fn open_parts(&self) -> Vec<usize> {
+    pub fn open_parts(&self) -> Vec<usize> {
         self.members.keys().copied().collect()
     }
 
     /// Whether moved messages of an open part have failed again. It may pause for long, so it should continue last.
-    pub(crate) fn has_failures(&self, index: usize) -> bool {
+    pub fn has_failures(&self, index: usize) -> bool {
         self.members.get(&index).is_some_and(|(_, part)| {
             let findings = &part.state().findings;
             findings.returned > 0 || findings.next_test.is_some()
@@ -125,7 +125,7 @@ impl JointRun {
     }
 
     /// Moves messages while at least two parts can share a pass, and ends the parts that have no more to move.
-    pub(crate) async fn run(&mut self) {
+    pub async fn run(&mut self) {
         self.run_all(None).await;
     }
 
@@ -154,7 +154,7 @@ impl JointRun {
     }
 
     /// Lets the worker of an open part continue. If its store has no outcome afterwards, it needs a new worker.
-    pub(crate) async fn continue_alone(&mut self, index: usize) {
+    pub async fn continue_alone(&mut self, index: usize) {
         if self.members.values().any(|(member, _)| member.worker.supervision.ended.is_cancelled()) {
             Box::pin(self.run_all(Some(ReplayOutcome::Cancelled))).await;
         }
@@ -168,7 +168,7 @@ impl JointRun {
     }
 
     /// Takes the number of messages that another part has moved out of the queue.
-    pub(crate) fn on_moved_by_others(&mut self, count: u64) {
+    pub fn on_moved_by_others(&mut self, count: u64) {
         self.members.values_mut().for_each(|(_, part)| part.on_moved_by_others(count));
     }
 }

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use redrive_dead_letter::message::Message;
 use redrive_replay::engine::{MessageAction, Tag};
-use redrive_replay::message::Message;
 use redrive_replay::results::returns::ReturnKey;
 use redrive_replay::selection::message_groups::{BlockedGroups, GroupKey};
 use redrive_replay::settings::{KeptReason, RunFence};
 
 use super::{Classification, ClassifiedMessage, PartMatch};
 
-pub(in crate::replay_worker::transfer) struct LeasedClassification {
+pub(in crate::transfer) struct LeasedClassification {
     /// Set if the run moves whole groups, and has no exact plan.
     blocked: Option<BlockedGroups>,
     /// Whether the journal gets whole messages.
@@ -18,7 +18,7 @@ pub(in crate::replay_worker::transfer) struct LeasedClassification {
 }
 
 impl LeasedClassification {
-    pub(in crate::replay_worker::transfer) fn new(has_exact_plan: bool, keeps_messages: bool) -> Self {
+    pub(in crate::transfer) fn new(has_exact_plan: bool, keeps_messages: bool) -> Self {
         Self { blocked: (!has_exact_plan).then(BlockedGroups::default), keeps_messages }
     }
 }

@@ -4,16 +4,16 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use futures::FutureExt;
-use redrive_replay::dead_letter::rewrite::as_test;
+use redrive_brokers::interface::{Published, ScanError};
+use redrive_dead_letter::rewrite::as_test;
 use redrive_replay::engine::{CommandNumber, DeliveredMessage, EngineEvent, MessageLabel, Tag};
 use redrive_replay::results::returns::SentMessage;
 use redrive_replay::run::RunEvent;
 
 use super::{Driver, FinishedTask};
-use crate::brokers::interface::{Published, ScanError};
-use crate::replay_worker::transfer::checklist::ChecklistEntry;
-use crate::replay_worker::transfer::classification::{ClassifiedMessage, ClassifierOutput, MessageContent};
-use crate::replay_worker::transfer::journal::MovedMessage;
+use crate::transfer::checklist::ChecklistEntry;
+use crate::transfer::classification::{ClassifiedMessage, ClassifierOutput, MessageContent};
+use crate::transfer::journal::MovedMessage;
 
 impl Driver<'_> {
     pub(super) fn on_classified(&mut self, session: u32, classified: ClassifierOutput) {

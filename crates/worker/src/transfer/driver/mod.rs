@@ -14,6 +14,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use redrive_brokers::interface::{ReadCommand, Requeue, ScanError, SessionOutput, SessionSignal};
 use redrive_replay::engine::outcome::Checkpoint;
 use redrive_replay::engine::{CommandNumber, EngineCommand, EngineEvent, Tag};
 use redrive_replay::policy::SurveyItem;
@@ -31,8 +32,7 @@ use super::journal::{JournalError, TransferJournal};
 use super::opening::{OpenSession, SessionOpening};
 use super::part::PartTracking;
 use super::{DrivenRun, RunSteering, RunTransfer};
-use crate::brokers::interface::{ReadCommand, Requeue, ScanError, SessionOutput, SessionSignal};
-use crate::replay_worker::clock::WallClock;
+use crate::clock::WallClock;
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 /// The maximum number of signals that are handled before other events get their turn.

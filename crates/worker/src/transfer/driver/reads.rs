@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::try_join_all;
+use redrive_brokers::interface::{BrokerError, CountedQueue, ScanError, TransferSession};
 use redrive_replay::count::Count;
 use redrive_replay::engine::CommandNumber;
 use redrive_replay::run::{
@@ -14,11 +15,10 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{Driver, FinishedTask};
-use crate::brokers::interface::{BrokerError, CountedQueue, ScanError, TransferSession};
-use crate::replay_worker::transfer::RunHost;
-use crate::replay_worker::transfer::opening::lock_again;
-use crate::replay_worker::transfer::part::PartTracking;
-use crate::replay_worker::transfer::returns::{ReturnTracker, left_in_queue};
+use crate::transfer::RunHost;
+use crate::transfer::opening::lock_again;
+use crate::transfer::part::PartTracking;
+use crate::transfer::returns::{ReturnTracker, left_in_queue};
 
 /// How long a finished run waits for its cancelled scan. A pod has 30 seconds to terminate.
 const SCAN_END_TIMEOUT: Duration = Duration::from_secs(15);
@@ -119,8 +119,8 @@ async fn check_target(
             other_queues.push((queue.clone(), depth.ready));
         }
     }
-    if let Some(history) = &part.history {
-        history.update().await?;
+    if let Some(key_records) = &part.key_records {
+        key_records.update().await?;
     }
     let report = part.transfer.check_target(session, query.depth).await?;
     let exits = part.transfer.exits().map(|exits| exits.current()).unwrap_or_default();

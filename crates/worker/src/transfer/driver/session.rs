@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
+use redrive_brokers::interface::{BrokerError, ReadCommand, ScanError, SessionSignal, TransferSession};
 use redrive_replay::engine::{CommandNumber, EngineEvent};
 use redrive_replay::run::RunEvent;
 
 use super::{Driver, FinishedTask};
-use crate::brokers::interface::{BrokerError, ReadCommand, ScanError, SessionSignal, TransferSession};
-use crate::replay_worker::transfer::opening::{OpenedQueue, OpeningResult};
+use crate::transfer::opening::{OpenedQueue, OpeningResult};
 
 impl<'a> Driver<'a> {
     pub(super) fn is_current(&self, number: u32) -> bool {
@@ -59,7 +59,6 @@ impl<'a> Driver<'a> {
         match signal {
             SessionSignal::Blocked => self.send_event(EngineEvent::Blocked),
             SessionSignal::Unblocked => self.send_event(EngineEvent::Unblocked),
-            #[cfg(any(feature = "kafka", feature = "nats"))]
             SessionSignal::StillWaiting => self.send_event(EngineEvent::StillWaiting),
             SessionSignal::Lost => self.send_event(EngineEvent::Lost),
             SessionSignal::ConsumerTimeout(timeout) => {

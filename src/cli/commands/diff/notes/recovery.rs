@@ -1,6 +1,7 @@
 //! Explains a recovery rule.
 
 use redrive_replay::settings::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
+use redrive_resources::{BreakerMode, Duration, Recovery, RetryMode};
 use redrive_topology::diff::has_paused_retries;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::span;
@@ -8,7 +9,6 @@ use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
 use super::{NoteContext, Notes};
-use crate::resources::{BreakerMode, Duration, Recovery, RetryMode};
 
 impl Notes<'_> {
     pub(super) fn recovery(&mut self) {

@@ -1,5 +1,7 @@
 //! Limits and risks of a pipeline.
 
+use redrive_resources::DriftPolicy;
+use redrive_topology::change_list::Step;
 use redrive_topology::diff::{at_most_once_queues, default_type_advice};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
@@ -7,11 +9,9 @@ use redrive_topology::formatting;
 use redrive_topology::formatting::span;
 use redrive_topology::model::QueueType;
 use redrive_topology::observed::Observed;
-use redrive_topology::plan::Step;
 use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
 
 use super::{NoteContext, Notes};
-use crate::resources::DriftPolicy;
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.
 const OBJECTIVE: i64 = 30 * 60_000;
@@ -59,7 +59,7 @@ impl Notes<'_> {
 
     /// Adds the warnings that the status also reports, and a warning about the vhost's queue limit.
     pub(super) fn warnings(&mut self) {
-        let NoteContext { warnings, plan, observed, .. } = *self.circumstances;
+        let NoteContext { warnings, change_list, observed, .. } = *self.circumstances;
         for warning in warnings {
             self.warn(warning.code, format!("{}.", warning.message));
         }
@@ -68,8 +68,11 @@ impl Notes<'_> {
         else {
             return;
         };
-        let new =
-            plan.steps.iter().filter(|planned| matches!(planned.step, Step::CreateQueue { .. })).count();
+        let new = change_list
+            .steps
+            .iter()
+            .filter(|planned| matches!(planned.step, Step::CreateQueue { .. }))
+            .count();
         if new > 0 && existing + new > limit {
             self.warn(
                 FindingCode::QueueLimit,

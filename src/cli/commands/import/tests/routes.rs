@@ -1,8 +1,8 @@
 //! The model of routes, and that an import reports from it.
 
-use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
-use redrive_replay::message::{HeaderValue, Message};
+use redrive_dead_letter::message::{HeaderValue, Message};
+use redrive_dead_letter::pipeline_queues::PipelineQueues;
+use redrive_dead_letter::vhost_routes::VhostRoutes;
 use redrive_topology::routes::roles::RouteRole;
 use redrive_topology::routes::unroutable::CurrentRoute;
 use rstest::rstest;

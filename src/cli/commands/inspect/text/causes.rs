@@ -4,14 +4,14 @@ use std::fmt::Display;
 
 use console::measure_text_width;
 use jiff::Timestamp;
-use redrive_replay::cause::activity::describe_age;
-use redrive_replay::cause::header_spread::{HeaderSpread, HeaderValueCount};
-use redrive_replay::cause::row::{SeenPeriod, describe_percent, percent};
+use redrive_dead_letter::cause::activity::describe_age;
+use redrive_dead_letter::cause::header_spread::{HeaderSpread, HeaderValueCount};
+use redrive_dead_letter::cause::row::{SeenPeriod, describe_percent, percent};
 use redrive_topology::formatting::shell_word;
 
 use super::{count, fit};
-use crate::actions::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};
-use crate::cli::suggested_command::TERMINAL_COLUMNS;
+use crate::actions::read::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};
+use crate::cli::render::suggested_command::TERMINAL_COLUMNS;
 
 /// The maximum number of cause rows, and of items in each list under a cause.
 const MAX_ROWS: usize = 10;

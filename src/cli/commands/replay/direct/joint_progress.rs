@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use redrive_replay::run::ReplayStage;
+use redrive_resources::{DlqReplay, ReplayProgress};
 
-use crate::cli::replay::text;
-use crate::resources::{self, DlqReplay, ReplayProgress};
+use crate::cli::commands::replay::text;
 
 /// The latest state of each part, by its index.
 pub(super) struct JointProgress(BTreeMap<usize, DlqReplay>);
@@ -56,7 +56,8 @@ impl JointProgress {
                 progress.message = Some(message);
             }
             let left = (planned - progress.replayed) as f64;
-            progress.eta = (rate > 0.0).then(|| resources::Duration::from_secs((left / rate).ceil() as i64));
+            progress.eta =
+                (rate > 0.0).then(|| redrive_resources::Duration::from_secs((left / rate).ceil() as i64));
         }
         sum
     }

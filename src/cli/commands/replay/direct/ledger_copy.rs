@@ -1,7 +1,8 @@
 //! Reports that a replay copies the entries of `--ledger-file` into the shared ledger.
 
-use crate::brokers::interface::LedgerState;
-use crate::cli::queue_access::ChosenQueue;
+use redrive_brokers::interface::LedgerState;
+
+use crate::cli::flags::queue_access::ChosenQueue;
 
 async fn read_ledger(chosen: &ChosenQueue) -> Option<LedgerState> {
     let client = chosen.broker.client();

@@ -1,18 +1,18 @@
 //! Prints the progress and the result of each part of a replay without a cluster.
 
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, ReplayOperation, ReplaySummary};
+
 use super::joint_progress::JointProgress;
-use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
-use crate::actions::direct_replay::{DirectReplay, PartObserver, request_name};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::actions::result_view::ResultView;
-use crate::cli::CommandOutcome;
-use crate::cli::print;
-use crate::cli::replay::follow::Screen;
-use crate::cli::replay::result_table::{answer_line, result_table};
-use crate::cli::replay::short_text::{ReplayText, TextLength};
-use crate::cli::replay::{ReplayArguments, text};
-use crate::resources::conditions::ReplayReason;
-use crate::resources::{DlqReplay, ReplayOperation, ReplaySummary};
+use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
+use crate::actions::replay::direct_replay::{DirectReplay, PartObserver, request_name};
+use crate::actions::replay::result_view::ResultView;
+use crate::cli::commands::replay::follow::Screen;
+use crate::cli::commands::replay::result_table::{answer_line, result_table};
+use crate::cli::commands::replay::short_text::{ReplayText, TextLength};
+use crate::cli::commands::replay::{ReplayArguments, text};
+use crate::cli::{CommandOutcome, print};
 
 pub(super) struct PartPrinter<'a> {
     arguments: &'a ReplayArguments,

@@ -2,18 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
-use redrive_replay::message::broker::BrokerKind;
+use redrive_brokers::interface::LedgerState;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_resources::DlqReplaySpec;
 use redrive_topology::formatting::shell_word;
 
-use crate::actions::direct_replay::ledger::ONLY_THIS_MACHINE;
-use crate::brokers::interface::LedgerState;
+use crate::actions::replay::direct_replay::ledger::ONLY_THIS_MACHINE;
 use crate::cli::CommandError;
+use crate::cli::commands::replay::ReplayArguments;
+use crate::cli::commands::replay::error::ReplayStartError;
+use crate::cli::commands::replay::text::clean;
 use crate::cli::confirm::{ask, confirm, require_terminal};
-use crate::cli::queue_access::ChosenQueue;
-use crate::cli::replay::ReplayArguments;
-use crate::cli::replay::error::ReplayStartError;
-use crate::cli::replay::text::clean;
-use crate::resources::DlqReplaySpec;
+use crate::cli::flags::queue_access::ChosenQueue;
 
 pub(super) const NEEDS_UNKNOWN_FLAG: &str =
     "the plan has warnings about facts that are unknown: resolve them, or add --allow-unknown-settings";

@@ -5,11 +5,11 @@
 use std::path::Path;
 
 use expect_test::expect_file;
+use redrive_brokers::interface::Capabilities;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::brokers::interface::Capabilities;
-use crate::cli::replay::short_text::{ReplayText, TextLength};
+use crate::cli::commands::replay::short_text::{ReplayText, TextLength};
 
 /// Compares with a file below `tests/golden/replay`, or writes it.
 fn assert_golden(name: &str, found: &str) {

@@ -1,7 +1,7 @@
 //! The files of hosted services, with the settings that their manuals name.
 
 use super::*;
-use crate::brokers::kafka_options::RoleAccess;
+use crate::kafka_options::RoleAccess;
 
 const EVENT_HUBS: &str = r#"security.protocol=SASL_SSL
 sasl.mechanism=PLAIN

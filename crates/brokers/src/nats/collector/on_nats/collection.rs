@@ -1,8 +1,8 @@
 //! Each failure becomes one dead letter or one count.
 
+use redrive_dead_letter::nats::format::ConsumerName;
+use redrive_dead_letter::nats::format::desired::StreamRole;
 use redrive_replay::count::Count;
-use redrive_replay::nats::format::ConsumerName;
-use redrive_replay::nats::format::desired::StreamRole;
 use redrive_testkit::nats::{Answer, Nats, NatsTrio, TestMessage, sorted_bodies};
 use redrive_testkit::patience::eventually;
 use redrive_topology::finding_code::FindingCode;
@@ -11,9 +11,9 @@ use serde_json::json;
 use tokio::sync::Notify;
 
 use super::fixture::{ADVISORIES, CollectedStream, DLQ, LEDGER, QUEUE, RECENT, numbered, to_messages};
-use crate::brokers::interface::DeadLetterCollector;
-use crate::brokers::nats::collector::pass::{CollectorPass, append_entry};
-use crate::ops::term::Term;
+use crate::interface::DeadLetterCollector;
+use crate::nats::collector::pass::{CollectorPass, append_entry};
+use crate::term::Term;
 
 #[rstest]
 #[tokio::test]

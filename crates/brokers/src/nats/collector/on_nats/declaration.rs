@@ -8,10 +8,8 @@ use rstest::rstest;
 use serde_json::json;
 
 use super::fixture::{ADVISORIES, CollectedStream, DLQ, OWNER, QUEUE, RECENT, to_messages};
-use crate::brokers::interface::{
-    BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode,
-};
-use crate::ops::term::Term;
+use crate::interface::{BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode};
+use crate::term::Term;
 
 async fn delete(stream: &CollectedStream) -> StreamDeletion {
     let mode = StreamDeletionMode { with_messages: false, dry_run: false };

@@ -5,10 +5,10 @@ use redrive_testkit::patience::eventually;
 use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 
-use crate::brokers::interface::{CollectorCounts, CollectorSpec, DeadLetterCollector, StreamComparison};
-use crate::brokers::nats::client::NatsClient;
-use crate::brokers::nats::collector::NatsCollector;
-use crate::ops::term::Term;
+use crate::interface::{CollectorCounts, CollectorSpec, DeadLetterCollector, StreamComparison};
+use crate::nats::client::NatsClient;
+use crate::nats::collector::NatsCollector;
+use crate::term::Term;
 
 pub(super) const QUEUE: &str = "S/c";
 pub(super) const OWNER: &str = "cluster/shop/orders";

@@ -7,8 +7,8 @@ use redrive_topology::names::is_originals_queue;
 use redrive_topology::ownership::owner_of;
 
 use super::PreflightReader;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::ObjectNames;
+use crate::interface::BrokerError;
+use crate::rabbitmq::ObjectNames;
 
 const TEMPORARY: &str =
     "is temporary or a stream: use a durable classic or quorum queue that does not expire";

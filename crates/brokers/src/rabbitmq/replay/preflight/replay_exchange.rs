@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use super::super::super::amqp::{self, code};
 use super::super::super::http::REQUEST_TIMEOUT;
 use super::PreflightReader;
-use crate::brokers::interface::BrokerError;
+use crate::interface::BrokerError;
 
 impl PreflightReader<'_> {
     /// Why messages can't reach the queue through this exchange, or `None` if they can.

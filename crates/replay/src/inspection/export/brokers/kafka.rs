@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use redrive_dead_letter::kafka::record::attach;
+use redrive_dead_letter::message::Message;
+use redrive_dead_letter::message::origin::{KafkaMetadata, OrderedHeader, OrderedValue, RecordPosition};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use crate::inspection::export::header_types::read_bytes;
-use crate::kafka::record::attach;
-use crate::message::Message;
-use crate::message::origin::{KafkaMetadata, OrderedHeader, OrderedValue, RecordPosition};
 
 /// `Name` is a string, and `Bytes` is a string or `{"base64": …}`.
 #[derive(Serialize, Deserialize)]

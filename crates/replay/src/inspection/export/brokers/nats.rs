@@ -1,10 +1,9 @@
 //! The key `nats`, with the parts of a NATS message that the other keys of a line can't hold.
 
+use redrive_dead_letter::message::origin::{AdvisoryKind, NatsMetadata, NatsTime};
+use redrive_dead_letter::message::{Message, Properties};
+use redrive_dead_letter::nats::format::to_message;
 use serde::{Deserialize, Serialize};
-
-use crate::message::origin::{AdvisoryKind, NatsMetadata, NatsTime};
-use crate::message::{Message, Properties};
-use crate::nats::format::to_message;
 
 /// The subject is the line's routing key.
 #[derive(Serialize, Deserialize)]

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use redrive_dead_letter::message::origin::SqsMetadata;
+use redrive_dead_letter::message::{Message, Properties};
+use redrive_dead_letter::sqs::format::attach;
 use serde::{Deserialize, Serialize};
-
-use crate::message::origin::SqsMetadata;
-use crate::message::{Message, Properties};
-use crate::sqs::format::attach;
 
 /// The keys are named after SQS's system attributes. `Text` is a string.
 #[derive(Serialize, Deserialize)]

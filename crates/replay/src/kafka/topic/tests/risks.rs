@@ -83,7 +83,8 @@ fn keys_that_no_partitioner_puts_into_their_partitions_get_a_warning(
 ) {
     let mut records = OutgoingRecords { returns_to_work_topic, ..OutgoingRecords::default() };
     for key in (0..20).map(|number| format!("customer-{number}")) {
-        let partition = crate::kafka::partitioning::partition_of_key(key.as_bytes(), 4).unwrap();
+        let partition =
+            redrive_dead_letter::kafka::partitioning::partition_of_key(key.as_bytes(), 4).unwrap();
         records.placed_keys.add(key.as_bytes(), u32::try_from(partition).unwrap());
     }
     let mut target = target(&["billing"], true);
@@ -117,7 +118,7 @@ fn topic_that_is_missing_or_lacks_an_acl_has_an_exit_and_keeps_no_originals(
 #[rstest]
 #[case::compacted(&[], ExitKind::Overflow, true)]
 #[case::another_risk(&[], ExitKind::Expiry, false)]
-#[case::also_limited(&[("retention.bytes", "1")], ExitKind::Overflow, false)]
+#[case::also_limited(&[("cleanup.policy", "compact,delete"), ("retention.bytes", "1")], ExitKind::Overflow, false)]
 fn compaction_needs_an_acceptance_that_covers_nothing_else(
     #[case] configs: &[(&str, &str)],
     #[case] accepted: ExitKind,

@@ -1,9 +1,10 @@
 //! A record returns to where it has failed last, whichever writers have come before.
 
+use redrive_dead_letter::broker_rules::{MissingTarget, missing_target};
+use redrive_dead_letter::framework::{FieldLocation, FrameworkFormat, rows_of};
+use redrive_dead_letter::message::broker::BrokerKind;
+
 use super::*;
-use crate::dead_letter::broker_rules::{MissingTarget, missing_target};
-use crate::framework::{FieldLocation, FrameworkFormat, rows_of};
-use crate::message::broker::BrokerKind;
 
 fn writers() -> impl Iterator<Item = &'static FrameworkFormat> {
     rows_of(BrokerKind::Kafka).iter().filter(|row| !row.work_queue.is_empty())
@@ -94,6 +95,6 @@ fn replay_restores_the_key_that_karafka_has_replaced(#[case] text: &str, #[case]
 fn own_headers_of_an_upstream_failure_give_no_topic_and_no_time() {
     let frameworks = &FrameworkTable::with_row([(FrameworkColumn::WorkQueue, "from".to_owned())].into());
     let message = read(record("from=carts failed-at=1700000000 kafka_dlt-original-topic=orders"));
-    assert_eq!(crate::framework::work_queue(&message, frameworks).as_deref(), Some("orders"));
+    assert_eq!(redrive_dead_letter::framework::work_queue(&message, frameworks).as_deref(), Some("orders"));
     assert_eq!(frameworks.recorded_time(&message), Some(1_767_312_000));
 }

@@ -10,6 +10,7 @@
 
 mod body_functions;
 mod body_variable;
+mod byte_functions;
 mod check;
 mod convert;
 mod cost;
@@ -93,7 +94,8 @@ impl Expression {
             );
             return Err(error_at(source, ExpressionPosition { line: 1, column: 1 }, message));
         }
-        let env = Env::stdlib().with_optional_support(false);
+        let mut env = Env::stdlib().with_optional_support(false);
+        byte_functions::add_to(&mut env).expect("the library has these functions only for strings");
         let program = env.compile(source).map_err(|errors| syntax(source, &errors))?;
         let uses = check::check(&program, allow_body)
             .map_err(|ExpressionProblem { place, message }| error_at(source, place, message))?;

@@ -174,9 +174,15 @@ fn undeclared_utf_16_of_ascii_text_matches_no_word_and_no_negation() {
     }
 }
 
-#[test]
-fn body_that_is_not_text_can_be_selected_by_its_bytes() {
-    assert_eq!(evaluate(r"body.startsWith(b'\x80\x04')", &message(b"\x80\x04\x8c", "")), Ok(true));
+#[rstest]
+#[case(r"body.startsWith(b'\x80\x04')", true)]
+#[case(r"body.startsWith(b'\x04')", false)]
+#[case(r"body.contains(b'EUR')", true)]
+#[case(r"body.contains(b'USD')", false)]
+#[case(r"body.endsWith(b'\x94.')", true)]
+#[case(r"body.endsWith(b'EUR')", false)]
+fn body_that_is_not_text_can_be_selected_by_its_bytes(#[case] expression: &str, #[case] is_selected: bool) {
+    assert_eq!(evaluate(expression, &message(b"\x80\x04\x8c\x03EUR\x94.", "")), Ok(is_selected));
 }
 
 #[rstest]

@@ -21,7 +21,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::dynamic_filter_fn;
 use tracing_subscriber::registry::LookupSpan;
 
-/// The crates whose spans are sent.
+/// The prefixes of the crates whose spans are sent.
 const TRACED: [&str; 3] = ["redrive", "kube_runtime", KUBE_CLIENT];
 
 /// A crate whose calls are sent only as part of another span: the rest are watches, and reads of a Lease
@@ -109,7 +109,8 @@ fn resource() -> Resource {
 }
 
 fn is_traced(metadata: &Metadata<'_>) -> bool {
-    metadata.is_span() && *metadata.level() <= FINEST && TRACED.contains(&module(metadata))
+    let is_traced_crate = TRACED.iter().any(|prefix| module(metadata).starts_with(prefix));
+    metadata.is_span() && *metadata.level() <= FINEST && is_traced_crate
 }
 
 /// The crate that a span belongs to.

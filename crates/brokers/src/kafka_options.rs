@@ -31,7 +31,6 @@ pub struct KafkaOptions {
 
 /// How a process uses the IAM role that a Secret names.
 #[derive(Clone, Copy)]
-#[cfg_attr(not(feature = "kafka"), expect(dead_code))]
 pub enum RoleAccess<'a> {
     /// The operator, its workers and the team console assume the role.
     ExternalId(&'a str),

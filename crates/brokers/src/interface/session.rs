@@ -166,7 +166,6 @@ pub enum SessionSignal {
     /// As `Lost`, for a reason that does not pass.
     Failed(String),
     /// As `Failed`, and the pending flush is known to have removed no message.
-    #[cfg_attr(not(feature = "sqs"), expect(dead_code, reason = "only SQS answers each acknowledgement"))]
     FlushRefused(String),
     Published(Vec<Published>),
 }

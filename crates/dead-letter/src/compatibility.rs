@@ -123,7 +123,7 @@ impl ConsumerPreparation<'_> {
         frameworks.reset_custom_counter(message);
         let is_exact = remove_custom_wrappers(message, frameworks);
         let mut found = unwrap_envelopes(message).or((!is_exact).then_some((
-            "the payload of frameworkHeaders is missing, or needs the prefix base64: or text:",
+            "the payload of frameworkHeaders is missing, has a wrong character set, or needs the prefix base64: or text:",
             Incompatibility::Envelope,
         )));
         for format in framework::all_formats(message).collect::<Vec<_>>() {

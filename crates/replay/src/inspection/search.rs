@@ -253,7 +253,9 @@ impl SearchableText {
                 return;
             }
             Err(BodyError::Malformed(_) | BodyError::UnknownCharset) => {
-                let bytes = body::decoded(message).unwrap_or(Cow::Borrowed(&message.body));
+                self.compression = Compression::of(message).unwrap_or_default();
+                let bytes =
+                    body::decompress(&message.body, self.compression).unwrap_or(Cow::Borrowed(&message.body));
                 return self.add_undecodable_body(body_start(&bytes, max_bytes), true);
             }
             Err(error) => {

@@ -4,12 +4,8 @@ use std::borrow::Cow;
 
 use encoding_rs::{Encoding, UTF_8};
 
-use super::compression::names_compression;
 use super::{BodyError, MAX_DECODED_BYTES};
 use crate::message::Properties;
-
-/// The values of `content_encoding` that are neither a character set nor a compression.
-const TRANSFER_ENCODINGS: [&str; 5] = ["7bit", "8bit", "base64", "binary", "identity"];
 
 /// Chooses the character set of a body.
 pub(super) type CharsetRule = fn(&[u8], &Properties) -> Result<&'static Encoding, BodyError>;
@@ -23,30 +19,29 @@ pub(super) fn marked_or_declared(
     bytes: &[u8],
     properties: &Properties,
 ) -> Result<&'static Encoding, BodyError> {
-    match (Encoding::for_bom(bytes), declared_name(properties)) {
+    match (Encoding::for_bom(bytes), charset_parameter(properties)) {
         (Some((marked, _)), _) => Ok(marked),
-        (None, Some(name)) => {
-            Encoding::for_label_no_replacement(name.as_bytes()).ok_or(BodyError::UnknownCharset)
-        }
-        (None, None) => Ok(UTF_8),
+        (None, Some(name)) => by_name(name).ok_or(BodyError::UnknownCharset),
+        (None, None) => Ok(in_content_encoding(properties).unwrap_or(UTF_8)),
     }
 }
 
-/// The parameter `charset` of the content type, or else the content encoding. Spring writes `gzip:UTF-8` there.
-fn declared_name(properties: &Properties) -> Option<&str> {
-    let parameters = properties.content_type.iter().flat_map(|text| text.split(';').skip(1));
-    let in_type = parameters
+fn by_name(name: &str) -> Option<&'static Encoding> {
+    Encoding::for_label_no_replacement(name.as_bytes())
+}
+
+fn charset_parameter(properties: &Properties) -> Option<&str> {
+    let parameters = properties.content_type.as_deref()?.split(';').skip(1);
+    parameters
         .filter_map(|parameter| parameter.split_once('='))
         .filter(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))
-        .map(|(_, value)| value.trim().trim_matches('"'));
-    let in_encoding = properties
-        .content_encoding
-        .iter()
-        .flat_map(|text| text.split([':', ',']))
-        .map(str::trim)
-        .filter(|name| !TRANSFER_ENCODINGS.iter().any(|other| other.eq_ignore_ascii_case(name)))
-        .filter(|name| !names_compression(name));
-    in_type.chain(in_encoding).find(|name| !name.is_empty())
+        .map(|(_, value)| value.trim().trim_matches(['"', '\'']))
+        .find(|name| !name.is_empty())
+}
+
+/// Producers write compressions and media types there too, and Spring writes `gzip:UTF-8`.
+fn in_content_encoding(properties: &Properties) -> Option<&'static Encoding> {
+    properties.content_encoding.as_deref()?.split([':', ',']).find_map(by_name)
 }
 
 /// The text in UTF-8. It is borrowed if the bytes need no conversion.

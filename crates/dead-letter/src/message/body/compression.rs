@@ -17,10 +17,6 @@ fn find_name(declared: &str) -> Option<&'static str> {
     declared.split(|letter: char| !letter.is_ascii_alphanumeric()).find_map(known)
 }
 
-pub(super) fn names_compression(declared: &str) -> bool {
-    find_name(declared).is_some()
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compression {
     Gzip,
@@ -30,7 +26,7 @@ pub enum Compression {
 }
 
 impl Compression {
-    pub(super) fn of(message: &Message) -> Result<Option<Self>, BodyError> {
+    pub fn of(message: &Message) -> Result<Option<Self>, BodyError> {
         Ok(Self::declared(message)?.or(Self::by_magic_number(&message.body)))
     }
 

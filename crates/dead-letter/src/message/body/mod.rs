@@ -31,7 +31,7 @@ pub enum BodyError {
     Invalid(&'static str),
     #[error("the body is not valid {0}: it is binary or damaged, or must declare its character set")]
     Malformed(&'static str),
-    #[error("the content type or the content encoding of the body names an unknown character set")]
+    #[error("the content type of the body names an unknown character set")]
     UnknownCharset,
     #[error("the body is not decoded: {0}")]
     Schema(schema::SchemaFailure),
@@ -143,7 +143,7 @@ pub fn decoded(message: &Message) -> Result<Cow<'_, [u8]>, String> {
         .map_err(|error| error.to_string())
 }
 
-fn decompress(body: &[u8], compression: Option<Compression>) -> Result<Cow<'_, [u8]>, BodyError> {
+pub fn decompress(body: &[u8], compression: Option<Compression>) -> Result<Cow<'_, [u8]>, BodyError> {
     match compression {
         Some(compression) => compression.decompress(body).map(Cow::Owned),
         None => Ok(Cow::Borrowed(body)),

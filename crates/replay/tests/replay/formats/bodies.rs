@@ -1,5 +1,3 @@
-#![allow(clippy::unwrap_used)] // a test fails by panicking
-
 use redrive_dead_letter::failure::FailureContext;
 use redrive_dead_letter::message::body::*;
 use redrive_dead_letter::message::{Message, Properties};
@@ -59,6 +57,8 @@ fn evaluate(source: &str, message: &Message) -> Result<bool, String> {
 #[case::utf_16(message(utf_16(JSON, u16::to_le_bytes), "text/json; Charset=\"UTF-16\""))]
 #[case::undeclared_utf_8(message(JSON, ""))]
 #[case::utf_8_as_binary(message(JSON, "binary"))]
+#[case::encoding_that_is_no_charset(message(JSON, "json"))]
+#[case::charset_in_single_quotes(message(LATIN_1, "text/json; charset='ISO-8859-1'"))]
 #[case::compression_and_charset(message(zstd(LATIN_1), "zstd:ISO-8859-1"))]
 #[case::mark_and_unknown_charset(message(utf_16(&format!("\u{feff}{JSON}"), u16::to_le_bytes), "cp037"))]
 #[case::utf_16_with_a_mark(message(utf_16(&format!("\u{feff}{JSON}"), u16::to_be_bytes), "UTF-8"))]
@@ -138,7 +138,7 @@ fn body_that_is_not_decoded_is_counted_and_fails_a_selector(
 #[case::utf_8_declared_as_utf_16(message(r#"{"city":"Bonn"}"#, "utf-16"), BodyError::Malformed("UTF-16LE"))]
 #[case::half_a_character(message(b"\xff\xfec\0i", ""), BodyError::Malformed("UTF-16LE"))]
 #[case::unknown_in_the_type(message(JSON, "application/json; charset=utf-7"), BodyError::UnknownCharset)]
-#[case::unknown_in_the_encoding(message(JSON, "cp037"), BodyError::UnknownCharset)]
+#[case::ebcdic(message(b"\xc0\x7f\x83\x89\xa3\xa8\x7f", "cp037"), BodyError::Malformed("UTF-8"))]
 fn body_that_is_not_text_in_its_charset_matches_no_test_and_no_negation(
     #[case] message: Message,
     #[case] error: BodyError,
@@ -158,6 +158,12 @@ fn body_that_is_not_text_in_its_charset_matches_no_test_and_no_negation(
             assert_eq!(evaluate(&source, &message), Err(error.to_string()), "{source}");
         }
     }
+}
+
+#[test]
+fn binary_body_is_shown_without_its_compression() {
+    let text = searchable(&message(zstd(b"\x80\x04city"), ""));
+    assert_eq!((text.body.as_slice(), text.compression), (&b"\x80\x04city"[..], Some(Compression::Zstd)));
 }
 
 #[test]

@@ -293,7 +293,6 @@ fn users_row_reads_and_removes_a_wrapper(#[case] content: &str, #[case] is_exact
 #[rstest]
 #[case::undeclared_utf_16(|json: &str| json.encode_utf16().flat_map(u16::to_le_bytes).collect(), None)]
 #[case::utf_8_declared_as_utf_16(|json: &str| json.into(), Some("utf-16"))]
-#[case::unknown_charset(|json: &str| json.into(), Some("cp037"))]
 fn wrapper_that_is_not_read_keeps_its_cause_and_stays(
     #[case] encode: fn(&str) -> Vec<u8>,
     #[case] declared: Option<&str>,
@@ -307,6 +306,21 @@ fn wrapper_that_is_not_read_keeps_its_cause_and_stays(
     wrapper.properties.content_encoding = declared.map(str::to_owned);
     assert_eq!(Cause::read(&wrapper, context).id(), Cause::read(&plain, context).id());
     assert_eq!(prepared(wrapper, frameworks), None);
+}
+
+#[rstest]
+#[case::latin_1(b"{\"error\":\"x\",\"event\":[\"K\xf6ln\"]}", Some(r#"["Köln"]"#))]
+#[case::utf_8_in_the_payload(r#"{"error":"x","event":["Köln"]}"#.as_bytes(), None)]
+#[case::utf_8_in_the_error(r#"{"error":"Köln","event":["Bonn"]}"#.as_bytes(), Some(r#"["Bonn"]"#))]
+fn wrapper_declared_as_latin_1_never_gives_a_damaged_payload(
+    #[case] body: &[u8],
+    #[case] published: Option<&str>,
+) {
+    let row = [(FrameworkColumn::ErrorMessage, "/error".to_owned())];
+    let frameworks = &FrameworkTable::with_row(row.into()).with_payload(Some("/event"));
+    let mut wrapper = Message { body: body.into(), ..Message::default() };
+    wrapper.properties.content_encoding = Some("ISO-8859-1".to_owned());
+    assert_eq!(prepared(wrapper, frameworks), published.map(Into::into));
 }
 
 #[rstest]

@@ -101,25 +101,24 @@ impl Verdict<'_> {
     }
 }
 
-/// The outcome of a replay that was ended on request during its final wait. A cancellation is no failure, but hides none
-/// either.
-pub(crate) fn ended_before_count(
-    reached: ProgressOutcome,
-    requested: ReplayReason,
-    causes: Option<String>,
-) -> ProgressOutcome {
-    let text = match causes {
-        Some(causes) => format!("{causes}; the replay was ended before the other results were known"),
-        None => {
-            "whether some failed again is unknown: the replay was ended before they were counted".to_owned()
-        }
-    };
-    match (reached.result, requested) {
-        (ReplayReason::Completed, ReplayReason::Cancelled) => {
-            ProgressOutcome { result: requested, ..reached }.with(&text)
-        }
-        _ => reached.with_failure(&text),
+/// Adds what is known of the failures of a replay that was ended on request during its final wait.
+pub(crate) fn ended_before_count(reached: ProgressOutcome, causes: Option<String>) -> ProgressOutcome {
+    match causes {
+        Some(causes) => reached
+            .with_failure(&format!("{causes}; the replay was ended before the other results were known")),
+        None => reached
+            .with("whether some failed again is unknown: the replay was ended before they were counted"),
     }
+}
+
+/// Such a replay is no success. A cancellation is no failure, but hides none, so this comes after all failures are added.
+pub(crate) fn without_success(ended: ProgressOutcome, requested: ReplayReason) -> ProgressOutcome {
+    let result = match (ended.result, requested) {
+        (ReplayReason::Completed, ReplayReason::Cancelled) => ReplayReason::Cancelled,
+        (ReplayReason::Completed, _) => ReplayReason::CompletedWithFailures,
+        (result, _) => result,
+    };
+    ProgressOutcome { result, ..ended }
 }
 
 /// Names the exits that moved messages may have taken unnoticed. An exit that has begun to drop them is a failure.
@@ -142,19 +141,29 @@ mod tests {
     use super::*;
 
     #[rstest]
-    #[case::cancelled(ReplayReason::Completed, ReplayReason::Cancelled, ReplayReason::Cancelled)]
+    #[case::cancelled(ReplayReason::Cancelled, None, UnverifiedExits::default(), ReplayReason::Cancelled)]
     #[case::after_failures(
-        ReplayReason::CompletedWithFailures,
         ReplayReason::Cancelled,
+        Some("5 TimeoutError"),
+        UnverifiedExits::default(),
         ReplayReason::CompletedWithFailures
     )]
-    #[case::stopped(ReplayReason::Completed, ReplayReason::Stopped, ReplayReason::CompletedWithFailures)]
+    #[case::after_a_loss(ReplayReason::Cancelled, None, dropped(), ReplayReason::CompletedWithFailures)]
+    #[case::stopped(
+        ReplayReason::Stopped,
+        None,
+        UnverifiedExits::default(),
+        ReplayReason::CompletedWithFailures
+    )]
     fn end_during_the_final_wait_is_no_success_and_hides_no_failure(
-        #[case] reached: ReplayReason,
         #[case] requested: ReplayReason,
+        #[case] causes: Option<&str>,
+        #[case] exits: UnverifiedExits,
         #[case] result: ReplayReason,
     ) {
-        assert_eq!(ended_before_count(ProgressOutcome::new(reached, ""), requested, None).result, result);
+        let ended =
+            ended_before_count(ProgressOutcome::new(ReplayReason::Completed, ""), causes.map(str::to_owned));
+        assert_eq!(without_success(with_exits(ended, &exits), requested).result, result);
     }
 
     fn dropped() -> UnverifiedExits {

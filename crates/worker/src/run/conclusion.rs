@@ -9,7 +9,8 @@ use redrive_resources::ProgressOutcome;
 use super::{Worker, WorkerEnd};
 use crate::report::causes::to_cause_results;
 use crate::report::outcome::{at_end, outcome_of, with_counts, with_unreviewed_warning};
-use crate::report::verdict::{Verdict, ended_before_count, with_exits};
+use crate::report::verdict::{Verdict, ended_before_count, with_exits, without_success};
+use crate::store::RequestedEnd;
 
 const MAX_LISTED_RECORDS: usize = 20;
 
@@ -34,7 +35,8 @@ impl Worker {
             is_automatic: part.facts().is_automatic,
             words: self.capabilities().words,
         });
-        let mut outcome = self.to_outcome(reached, state, verdict.as_ref());
+        let requested = self.supervision.requested_end();
+        let mut outcome = self.to_outcome(reached, state, verdict.as_ref(), requested.clone());
         if check.is_none_or(|check| check.is_cut_short) || !reached.is_at_end() {
             outcome = with_exits(outcome, &exits);
         }
@@ -45,7 +47,11 @@ impl Worker {
             });
         }
         let outcome = self.with_leftovers(with_unverified_moves(outcome, state, verdict.as_ref()));
-        WorkerEnd::Finished(with_unreviewed_warning(self.with_overwritten(outcome), plan))
+        let mut outcome = self.with_overwritten(outcome);
+        if let Some(end) = requested.filter(|_| check.is_some_and(|check| check.is_cut_short)) {
+            outcome = without_success(outcome, end.reason);
+        }
+        WorkerEnd::Finished(with_unreviewed_warning(outcome, plan))
     }
 
     fn to_outcome(
@@ -53,9 +59,9 @@ impl Worker {
         reached: &ReplayOutcome,
         state: &PartState,
         verdict: Option<&Verdict<'_>>,
+        requested: Option<RequestedEnd>,
     ) -> ProgressOutcome {
         let plan = &self.task.plan;
-        let requested = self.supervision.requested_end();
         let causes = self.task.returns.causes().describe();
         let mut progress = self.progress.to_status();
         if !reached.is_at_end() {
@@ -70,9 +76,7 @@ impl Worker {
         self.progress.conclude(|conclusion| conclusion.disappeared = Some(progress.disappeared));
         match (verdict, requested) {
             (None, _) => reached,
-            (Some(verdict), Some(end)) if verdict.check.is_cut_short => {
-                ended_before_count(reached, end.reason, causes)
-            }
+            (Some(verdict), Some(_)) if verdict.check.is_cut_short => ended_before_count(reached, causes),
             (Some(verdict), _) if verdict.check.waited.is_none() => {
                 verdict.add_to(self.with_unfinished(reached, state, Some(verdict)))
             }

@@ -45,7 +45,7 @@ pub(in crate::cli) async fn offer_to_lift(
         // Only a read shows whether a high limit is nearly used up.
         facts.delivery_count = i64::MAX;
     }
-    let is_only_obstacle = matches!(&read_refusals(&facts, queue.reader)[..], [only] if only.check == FindingCode::OriginDeliveryLimit);
+    let is_only_obstacle = matches!(&read_refusals(&facts, queue.reader)[..], [only] if only.code == FindingCode::OriginDeliveryLimit);
     let Some(limit) = facts.delivery_limit.filter(|_| is_only_obstacle) else { return Ok(()) };
     let Some(policy) = &limit.lifting_policy else { return Ok(()) };
     let [name, policy_name] = [&queue.name, &policy.name].map(|name| clean(name));

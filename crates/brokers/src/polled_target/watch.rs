@@ -148,7 +148,7 @@ impl<R: TargetReader> PolledWatch<R> {
                     ExitEffect::Keeps | ExitEffect::NeedsPace(PaceRule::Room { .. }) => {}
                     // A further receiver or another DLQ pauses the run, but loses no message.
                     ExitEffect::Drops
-                        if ![FindingCode::TargetFanout, FindingCode::RouteChanged].contains(&exit.check) =>
+                        if ![FindingCode::TargetFanout, FindingCode::RouteChanged].contains(&exit.code) =>
                     {
                         state.unverified.dropped = Some(exit.cause.clone());
                     }

@@ -238,7 +238,7 @@ mod tests {
     ) {
         let exits = list_target_exits("orders", &target, &query(), &OutgoingMessages::default());
         assert_eq!(
-            Vec::from_iter(exits.into_iter().map(|exit| (exit.check.as_str(), exit.effect))),
+            Vec::from_iter(exits.into_iter().map(|exit| (exit.code.as_str(), exit.effect))),
             Vec::from_iter(exit)
         );
         assert_eq!(target.failure_time(&query()), failure_seconds.map(Duration::from_secs));

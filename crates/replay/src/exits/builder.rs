@@ -22,12 +22,12 @@ impl<'a> ExitBuilder<'a> {
     }
 
     /// An exit that no accepted loss permits.
-    pub fn refuse(&self, check: FindingCode, cause: &str, repair: &str) -> TargetExit {
+    pub fn refuse(&self, code: FindingCode, cause: &str, repair: &str) -> TargetExit {
         TargetExit {
             kind: ExitKind::OtherRoute,
             queue: self.name.to_owned(),
             effect: ExitEffect::Drops,
-            check,
+            code,
             cause: format!("{} {cause}", self.label),
             repair: repair.to_owned(),
             names: self.query.names,
@@ -35,8 +35,8 @@ impl<'a> ExitBuilder<'a> {
         }
     }
 
-    pub fn warn(&self, check: FindingCode, cause: &str, repair: &str) -> TargetExit {
-        TargetExit { effect: ExitEffect::Unverified, ..self.refuse(check, cause, repair) }
+    pub fn warn(&self, code: FindingCode, cause: &str, repair: &str) -> TargetExit {
+        TargetExit { effect: ExitEffect::Unverified, ..self.refuse(code, cause, repair) }
     }
 
     pub fn unless_accepted(&self, exit: TargetExit, kind: ExitKind) -> TargetExit {

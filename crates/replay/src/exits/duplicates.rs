@@ -17,7 +17,7 @@ pub(super) fn duplicate_exit(
     let name = query.replayed_queue.as_ref().filter(|_| query.reserves_duplicate_room)?;
     let queue = vhost.queue(name)?;
     let limits = queue.limits().filter(|limits| limits.drops_head)?;
-    let has_route_back = listed.exits.iter().any(|exit| exit.check == FindingCode::OriginFills);
+    let has_route_back = listed.exits.iter().any(|exit| exit.code == FindingCode::OriginFills);
     // A consumer can publish its failures to the queue without any route.
     let has_consumers = listed.targets.iter().any(|target| vhost.consumers(target) != Some(0));
     let by_policy =
@@ -27,7 +27,7 @@ pub(super) fn duplicate_exit(
         kind: ExitKind::DlqOverflow,
         queue: name.clone(),
         effect: ExitEffect::NeedsPace(PaceRule::DuplicateRoom { queue: name.clone(), limits }),
-        check: FindingCode::OriginDropsHead,
+        code: FindingCode::OriginDropsHead,
         cause: format!("{name:?} drops its oldest messages when it is full"),
         repair: format!(
             "{by_policy}cancel the replay, and save the whole queue with redrive export{}",

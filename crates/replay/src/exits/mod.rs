@@ -88,8 +88,8 @@ pub struct TargetExit {
     pub kind: ExitKind,
     pub queue: String,
     pub effect: ExitEffect,
-    /// The name of its finding in a plan.
-    pub check: FindingCode,
+    /// The code of its finding in a plan.
+    pub code: FindingCode,
     /// What happens, as a clause.
     pub cause: String,
     /// What the user can do, as an imperative. Empty if there is nothing to repair.
@@ -102,7 +102,7 @@ pub struct TargetExit {
 impl TargetExit {
     /// An exit of the exchanges that lead to the target.
     fn for_route(
-        check: FindingCode,
+        code: FindingCode,
         effect: ExitEffect,
         cause: String,
         repair: &str,
@@ -113,7 +113,7 @@ impl TargetExit {
             kind: ExitKind::OtherRoute,
             queue: String::new(),
             effect,
-            check,
+            code,
             cause,
             repair: repair.to_owned(),
             names,
@@ -298,9 +298,9 @@ pub fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMess
     }
     // Originals are the last copy, so `acceptLoss` does not apply to their queue. A refused original is retried.
     for exit in listed.exits.iter_mut().filter(|exit| query.originals_queue.as_ref() == Some(&exit.queue)) {
-        if exit.check != FindingCode::TargetLimit {
+        if exit.code != FindingCode::TargetLimit {
             exit.effect = ExitEffect::Drops;
-            exit.check = FindingCode::OriginalsQueue;
+            exit.code = FindingCode::OriginalsQueue;
         }
     }
     listed

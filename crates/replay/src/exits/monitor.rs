@@ -269,7 +269,7 @@ impl TargetMonitor {
                     | PaceRule::DuplicateRoom { .. }
                     | PaceRule::ExpiringToDlq { .. },
                 ) => {}
-                ExitEffect::Drops if exit.check == FindingCode::RouteChanged => {
+                ExitEffect::Drops if exit.code == FindingCode::RouteChanged => {
                     self.unverified.add(exit.cause.clone())
                 }
                 ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),

@@ -26,7 +26,7 @@ impl PlannedRoutes {
     /// `exits` and `findings` are those that the plan reports.
     pub fn new(targets: Vec<String>, exits: &[TargetExit], findings: &[Finding]) -> Self {
         let queues_with = |codes: [FindingCode; 2]| {
-            exits.iter().filter(|exit| codes.contains(&exit.check)).map(|exit| exit.queue.clone()).collect()
+            exits.iter().filter(|exit| codes.contains(&exit.code)).map(|exit| exit.queue.clone()).collect()
         };
         Self {
             targets,
@@ -34,7 +34,7 @@ impl PlannedRoutes {
             without_returns: queues_with([FindingCode::FailuresElsewhere, FindingCode::FailuresDropped]),
             is_incomplete: findings.iter().any(|finding| finding.code == FindingCode::RoutesUnknown),
             // A finding with this code can also report an alternate exchange that no message takes.
-            takes_alternate: exits.iter().any(|exit| exit.check == FindingCode::TargetAlternateExchange),
+            takes_alternate: exits.iter().any(|exit| exit.code == FindingCode::TargetAlternateExchange),
         }
     }
 

@@ -63,14 +63,14 @@ impl QueueExits<'_> {
         self.target_use == TargetUse::Consumption
     }
 
-    fn add(&mut self, ExitName(kind, check): ExitName, effect: ExitEffect, cause: String, repair: &str) {
+    fn add(&mut self, ExitName(kind, code): ExitName, effect: ExitEffect, cause: String, repair: &str) {
         let queue = self.queue.name.to_owned();
         self.listed.exits.push(TargetExit {
             words: Capabilities::RABBITMQ.words,
             kind,
             queue,
             effect,
-            check,
+            code,
             cause,
             repair: repair.to_owned(),
             names: self.query.names,
@@ -117,7 +117,7 @@ impl QueueExits<'_> {
         if rejects && !harms_others {
             return;
         }
-        let check = if rejects { FindingCode::TargetLimit } else { FindingCode::TargetDropsHead };
+        let code = if rejects { FindingCode::TargetLimit } else { FindingCode::TargetDropsHead };
         let overflow = if rejects { "refuses messages" } else { "drops its oldest messages" };
         let cause = format!("{name:?} has a limit and {overflow} when it is full");
         let repair = match self.target_use {
@@ -129,7 +129,7 @@ impl QueueExits<'_> {
         };
         self.listed.examined.insert(name.clone());
         let rule = PaceRule::Room { queue: name, limits, leaves_reserve: self.is_consumed() };
-        self.add(ExitName(ExitKind::Overflow, check), ExitEffect::NeedsPace(rule), cause, &repair);
+        self.add(ExitName(ExitKind::Overflow, code), ExitEffect::NeedsPace(rule), cause, &repair);
     }
 
     fn add_expiry(&mut self) {
@@ -180,7 +180,7 @@ impl QueueExits<'_> {
 
     fn add_rejection(&mut self) {
         let name = self.queue.name;
-        let named = |check| ExitName(ExitKind::Rejection, check);
+        let named = |code| ExitName(ExitKind::Rejection, code);
         let Some(path) = self.follow(DeadLetterReason::Rejected) else {
             return self.add_missing_route();
         };
@@ -280,7 +280,7 @@ impl QueueExits<'_> {
         let name = self.queue.name;
         for (receiver, limits) in path.limited {
             let is_replayed = self.query.replayed_queue.as_ref() == Some(&receiver);
-            let check = if is_replayed { FindingCode::OriginFills } else { FindingCode::FailureQueueFills };
+            let code = if is_replayed { FindingCode::OriginFills } else { FindingCode::FailureQueueFills };
             let cause =
                 format!("{receiver:?} has a limit, and drops dead letters of {name:?} when it is full");
             let by_policy = self.vhost.queue(&receiver).and_then(|queue| queue.settings.overflow_remedy());
@@ -292,7 +292,7 @@ impl QueueExits<'_> {
             );
             let rule = PaceRule::DeadLetterRoom { target: name.to_owned(), receiver, limits, is_replayed };
             self.listed.examined.insert(name.to_owned());
-            self.add(ExitName(kind, check), ExitEffect::NeedsPace(rule), cause, &repair);
+            self.add(ExitName(kind, code), ExitEffect::NeedsPace(rule), cause, &repair);
         }
     }
 

@@ -52,7 +52,7 @@ impl TargetExit {
     }
 
     pub(super) fn with_acceptance(&self, advice: &str) -> String {
-        match self.kind.acceptance(self.names).filter(|_| self.check != FindingCode::OriginalsQueue) {
+        match self.kind.acceptance(self.names).filter(|_| self.code != FindingCode::OriginalsQueue) {
             // An expired message may be kept as a dead letter.
             Some(how) if self.kind == ExitKind::Expiry => {
                 format!("{advice}. To let {} expire, {how}", self.words.messages)

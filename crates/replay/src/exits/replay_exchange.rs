@@ -32,10 +32,10 @@ pub(super) fn check_replay_exchange(
     others.retain(|other| other != queue && replaced_queue(other) != Some(queue));
     let is_bound = others.len() < reached;
     if !others.is_empty() {
-        let check = if is_bound { FindingCode::RouteChanged } else { FindingCode::TargetAlternateExchange };
+        let code = if is_bound { FindingCode::RouteChanged } else { FindingCode::TargetAlternateExchange };
         let cause = format!("{name:?} leads to {}, which the plan does not name", list_names(&others));
         let repair = format!("bind {queue:?} to that exchange, and no other queue");
-        listed.exits.push(TargetExit::for_route(check, ExitEffect::Drops, cause, &repair, query.names));
+        listed.exits.push(TargetExit::for_route(code, ExitEffect::Drops, cause, &repair, query.names));
     } else if !is_bound && observed.queues.contains_key(queue) {
         // The broker returns the next message, and the run then bypasses the exchange.
         let cause = format!(

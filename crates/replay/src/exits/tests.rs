@@ -127,8 +127,8 @@ impl Replay {
     fn exits(&self) -> Vec<String> {
         let describe = |exit: &TargetExit| match exit.effect {
             ExitEffect::Keeps => None,
-            ExitEffect::NeedsPace(_) => Some(format!("{} NeedsPace", exit.check)),
-            ref effect => Some(format!("{} {effect:?}", exit.check)),
+            ExitEffect::NeedsPace(_) => Some(format!("{} NeedsPace", exit.code)),
+            ref effect => Some(format!("{} {effect:?}", exit.code)),
         };
         self.monitor().exits().exits.iter().filter_map(describe).collect()
     }

@@ -26,7 +26,7 @@ pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<Finding>
 }
 
 fn to_finding(exit: &TargetExit) -> Option<Finding> {
-    let TargetExit { cause, repair, check, .. } = exit;
+    let TargetExit { cause, repair, code, .. } = exit;
     let (severity, message) = match &exit.effect {
         ExitEffect::Keeps => return None,
         ExitEffect::Drops => (Error, exit.refusal()),
@@ -34,17 +34,17 @@ fn to_finding(exit: &TargetExit) -> Option<Finding> {
         ExitEffect::Unverified if repair.is_empty() => (Info, cause.clone()),
         ExitEffect::Unverified => (Warning, format!("{cause}: {repair}")),
         ExitEffect::NeedsPace(rule) => {
-            let (severity, pace) = describe_pace(rule, *check);
+            let (severity, pace) = describe_pace(rule, *code);
             (severity, format!("{cause}, so the replay {pace}: to avoid waits, {repair}"))
         }
     };
-    Some(Finding::new(severity, *check, message))
+    Some(Finding::new(severity, *code, message))
 }
 
 /// The string follows the words "the replay".
-fn describe_pace(rule: &PaceRule, check: FindingCode) -> (Severity, &'static str) {
+fn describe_pace(rule: &PaceRule, code: FindingCode) -> (Severity, &'static str) {
     match rule {
-        PaceRule::Room { .. } if check == FindingCode::TargetLimit => (Info, "leaves room in it"),
+        PaceRule::Room { .. } if code == FindingCode::TargetLimit => (Info, "leaves room in it"),
         PaceRule::Room { .. } => (Warning, "waits before it is full"),
         PaceRule::DeadLetterRoom { .. } | PaceRule::DuplicateRoom { .. } => {
             (Info, "moves only while it has room for them")

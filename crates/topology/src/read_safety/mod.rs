@@ -91,8 +91,8 @@ pub enum RefusalBasis {
 /// One reason not to read a queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadRefusal {
-    /// The name of the finding in a plan.
-    pub check: FindingCode,
+    /// The code of the finding in a plan.
+    pub code: FindingCode,
     pub basis: RefusalBasis,
     /// The cause and the remedy. It has no counts, so that a status with it changes only with the settings.
     pub message: String,
@@ -102,8 +102,8 @@ pub struct ReadRefusal {
 pub fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<ReadRefusal> {
     use RefusalBasis::{Settings, Statistics};
     let mut refusals = Vec::new();
-    let mut refuse = |check, basis, text: &str| {
-        refusals.push(ReadRefusal { check, basis, message: format!("the queue {:?} {text}", queue.name) });
+    let mut refuse = |code, basis, text: &str| {
+        refusals.push(ReadRefusal { code, basis, message: format!("the queue {:?} {text}", queue.name) });
     };
     if !queue.unknown.is_empty() && !reader.allows_unknown {
         let text = format!(
@@ -113,8 +113,8 @@ pub fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<ReadRefusa
         );
         refuse(FindingCode::OriginUnknownSettings, Settings, &text);
     }
-    for (check, text) in declaration_dangers(queue) {
-        refuse(check, Settings, &text);
+    for (code, text) in declaration_dangers(queue) {
+        refuse(code, Settings, &text);
     }
     if let Some((basis, text)) = queue.overflow_danger(reader) {
         refuse(FindingCode::OriginDropsHead, basis, &text);
@@ -137,7 +137,7 @@ pub fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<ReadRefusa
     // A reader waits for current statistics only if no setting forbids every read.
     if refusals
         .iter()
-        .any(|refusal| refusal.basis == Settings && refusal.check != FindingCode::OriginDropsHead)
+        .any(|refusal| refusal.basis == Settings && refusal.code != FindingCode::OriginDropsHead)
     {
         refusals.retain(|refusal| refusal.basis == Settings);
     }

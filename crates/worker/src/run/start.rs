@@ -18,7 +18,7 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
     let facts = transfer.facts();
     let dropping_exit = || {
         let exits = transfer.exits()?.current();
-        Some(exits.dropping().filter(|exit| exit.check != FindingCode::OriginalsQueue)?.refusal())
+        Some(exits.dropping().filter(|exit| exit.code != FindingCode::OriginalsQueue)?.refusal())
     };
     facts
         .refusal

@@ -124,7 +124,7 @@ impl<'a> ObjectCheck<'a> {
             _ => !messages.is_empty() || messages.has_over_limit,
         };
         findings.retain(|finding| is_reported(finding.code));
-        listed.exits.retain(|exit| is_reported(exit.check));
+        listed.exits.retain(|exit| is_reported(exit.code));
         Ok((listed.exits, findings))
     }
 

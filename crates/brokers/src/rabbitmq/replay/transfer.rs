@@ -58,7 +58,7 @@ impl AmqpTransfer {
         // The exits that depend on a message are checked when it is read.
         let exits = check.watch_target(OutgoingMessages::default()).await?.map(ExitCheck::new);
         let has_route_back = exits.as_ref().is_some_and(|check| {
-            check.watch.current().exits.iter().any(|exit| exit.check == FindingCode::OriginFills)
+            check.watch.current().exits.iter().any(|exit| exit.code == FindingCode::OriginFills)
         });
         let facts = TransferFacts {
             subject: None,

@@ -79,7 +79,7 @@ impl ConsumerTarget {
             &format!("raise its {setting}, or replay fewer at a time"),
         );
         let exit = builder.unless_accepted(exit, ExitKind::DlqOverflow);
-        (room < needed).then(|| Finding::error(exit.check, format!("{}: {}", exit.cause, exit.remedies())))
+        (room < needed).then(|| Finding::error(exit.code, format!("{}: {}", exit.cause, exit.remedies())))
     }
 
     /// An application may give each failure of a message the same id. Returns the exit, and the time for which it is open.

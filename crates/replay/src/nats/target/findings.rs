@@ -57,7 +57,7 @@ impl ConsumerTarget {
         let allowed_fanout = self.check_fanout(query, subjects).filter(|_| request.allows_fanout);
         let others = [
             full,
-            allowed_fanout.map(|exit| Finding::info(exit.check, exit.cause)),
+            allowed_fanout.map(|exit| Finding::info(exit.code, exit.cause)),
             self.check_dlq_room(query, request, subjects),
             self.check_possible_termination(subjects),
             self.check_offline_stream(),

@@ -34,7 +34,7 @@ pub(super) fn check(
         );
         return found.push(Finding::error(FindingCode::OriginIsStream, message));
     }
-    refusals.iter().for_each(|refusal| found.push(Finding::error(refusal.check, &refusal.message)));
+    refusals.iter().for_each(|refusal| found.push(Finding::error(refusal.code, &refusal.message)));
     check_expiry(queue, names, found);
     check_consumers(queue, found);
     check_deadline(facts, queue, asked, found);

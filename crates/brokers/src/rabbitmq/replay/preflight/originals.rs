@@ -41,7 +41,7 @@ impl PreflightReader<'_> {
         let vhost = VhostState::new(observed, None);
         let listed = list_exits(&vhost, &ExitQuery::for_storage(name), &OutgoingMessages::default());
         // A reject-publish limit loses nothing: a refused original is published again.
-        let mut exits = listed.exits.iter().filter(|exit| exit.check != FindingCode::TargetLimit);
+        let mut exits = listed.exits.iter().filter(|exit| exit.code != FindingCode::TargetLimit);
         Ok(exits.next().map(|exit| match exit.kind {
             ExitKind::QueueDeletion => TEMPORARY,
             ExitKind::Overflow => "drops messages when it is full: name a queue without a limit, or with the overflow reject-publish, in replayPolicy.originalsQueue",

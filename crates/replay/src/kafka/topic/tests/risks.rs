@@ -111,7 +111,7 @@ fn topic_that_is_missing_or_lacks_an_acl_has_an_exit_and_keeps_no_originals(
     #[case] effect: ExitEffect,
 ) {
     let exits = list_topic_exits("orders", &lookup, &ExitQuery::for_storage("orders"));
-    assert_eq!(Vec::from_iter(exits.into_iter().map(|exit| (exit.check, exit.effect))), [(code, effect)]);
+    assert_eq!(Vec::from_iter(exits.into_iter().map(|exit| (exit.code, exit.effect))), [(code, effect)]);
     assert!(originals_problem(&lookup).is_some());
 }
 
@@ -127,10 +127,7 @@ fn compaction_needs_an_acceptance_that_covers_nothing_else(
     let lookup = TopicLookup::Found(topic(&[&[("cleanup.policy", "compact")], configs].concat()));
     let query = ExitQuery { accepted: [accepted].into(), ..ExitQuery::for_storage("orders") };
     let exit = list_topic_exits("orders", &lookup, &query).remove(0);
-    assert_eq!(
-        (exit.check, exit.effect == ExitEffect::Accepted),
-        (FindingCode::TargetCompacted, is_accepted)
-    );
+    assert_eq!((exit.code, exit.effect == ExitEffect::Accepted), (FindingCode::TargetCompacted, is_accepted));
 }
 
 #[rstest]

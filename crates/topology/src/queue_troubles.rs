@@ -28,22 +28,24 @@ pub struct QueueFindings {
 /// A problem of a queue, and the users who cause it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QueueTrouble {
+    pub queue: String,
     /// The obstacle to report.
     pub blocked: Blocked,
     /// The broker's users who cause it, if the broker reports them.
     pub by: Option<String>,
 }
 
+impl QueueTrouble {
+    fn new(queue: &str, kind: BlockedBy, why: String) -> Self {
+        let blocked = Blocked { by: kind, object: format!("queue {queue}"), why };
+        Self { queue: queue.to_owned(), blocked, by: None }
+    }
+}
+
 /// The problems of a pipeline's queues: consumers on its retry queues, and dead letters that don't
 /// move from its work queue and its retry queues, old generations included.
 #[must_use]
-pub fn troubles(desired: &Desired, draining: &[String], seen: &QueueFindings) -> Vec<QueueTrouble> {
-    troubles_with_nodes(desired, draining, seen, &BTreeMap::new())
-}
-
-/// As [`troubles`], and names the stopped nodes of unavailable queues.
-#[must_use]
-pub fn troubles_with_nodes(
+pub fn troubles(
     desired: &Desired,
     draining: &[String],
     seen: &QueueFindings,
@@ -58,12 +60,11 @@ pub fn troubles_with_nodes(
     let dying = named(|role| matches!(role, QueuePurpose::Retry { .. } | QueuePurpose::Source));
     let dying = dying.chain(draining.iter().map(String::as_str));
     let stuck = dying.filter(|name| seen.stuck.contains(*name));
-    let stuck = stuck.map(|name| StoredQueueProblem::Stuck.to_trouble(name, None));
+    let stuck = stuck.map(held);
     let all: BTreeSet<&str> =
         named(|role| !role.is_auxiliary()).chain(draining.iter().map(String::as_str)).collect();
     let unavailable = all.into_iter().filter(|name| seen.unavailable.contains(*name));
-    let unavailable =
-        unavailable.map(|name| StoredQueueProblem::Unavailable.to_trouble(name, outages.get(name)));
+    let unavailable = unavailable.map(|name| without_majority(name, outages.get(name)));
     consumed.chain(stuck).chain(unavailable).collect()
 }
 
@@ -74,59 +75,26 @@ fn consumed(queue: &str, users: &BTreeSet<String>) -> QueueTrouble {
     let why = format!(
         "{who} consumes from this retry queue, so its messages are not retried: let that consumer read the work queue instead"
     );
-    QueueTrouble { blocked: Blocked { by: BlockedBy::Consumer, object: format!("queue {queue}"), why }, by }
+    QueueTrouble { by, ..QueueTrouble::new(queue, BlockedBy::Consumer, why) }
 }
 
-/// A problem that takes several reads to detect. After a restart, a condition's message is its only record.
-///
-/// The queue's name and the description are a stored format. Only the advice can be reworded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StoredQueueProblem {
-    Stuck,
-    Unavailable,
+fn held(queue: &str) -> QueueTrouble {
+    let why = "its dead letters are held and do not move: the queue that they lead to is full, gone or without a \
+        majority; make room there, and they move within six minutes";
+    QueueTrouble::new(queue, BlockedBy::Stuck, why.to_owned())
 }
 
-impl StoredQueueProblem {
-    fn to_trouble(self, queue: &str, outage: Option<&QueueOutage>) -> QueueTrouble {
-        let mut blocked = self.stored_part(queue);
-        blocked.why += &match outage {
-            Some(outage) => {
-                format!("start the {}, and the queue recovers with its messages", outage.name_nodes())
-            }
-            None => self.advice().to_owned(),
-        };
-        QueueTrouble { blocked, by: None }
-    }
-
-    /// Whether a condition's message reports this problem for the queue.
-    pub fn is_reported_in(self, message: &str, queue: &str) -> bool {
-        message.contains(&self.stored_part(queue).to_string())
-    }
-
-    fn stored_part(self, queue: &str) -> Blocked {
-        let by = match self {
-            Self::Stuck => BlockedBy::Stuck,
-            Self::Unavailable => BlockedBy::Unavailable,
-        };
-        let description = match self {
-            Self::Stuck => "its dead letters are held and do not move",
-            Self::Unavailable => "too few of its nodes are running",
-        };
-        Blocked { by, object: format!("queue {queue}"), why: format!("{description}: ") }
-    }
-
-    fn advice(self) -> &'static str {
-        match self {
-            Self::Stuck => {
-                "the queue that they lead to is full, gone or without a majority; make room there, and they move \
-                 within six minutes"
-            }
-            Self::Unavailable => {
-                "start them, and the queue recovers with its messages. If all nodes run, restart the one on which \
-                 `rabbitmq-queues quorum_status` shows no process"
-            }
+fn without_majority(queue: &str, outage: Option<&QueueOutage>) -> QueueTrouble {
+    let advice = match outage {
+        Some(outage) => {
+            &format!("start the {}, and the queue recovers with its messages", outage.name_nodes())
         }
-    }
+        None => {
+            "start them, and the queue recovers with its messages. If all nodes run, restart the one on which \
+             `rabbitmq-queues quorum_status` shows no process"
+        }
+    };
+    QueueTrouble::new(queue, BlockedBy::Unavailable, format!("too few of its nodes are running: {advice}"))
 }
 
 /// Since when queues are unavailable. The broker reports a queue as down for a moment when one of its
@@ -358,31 +326,5 @@ mod tests {
         assert!(waiting.is_empty());
         waiting.update(at(400), [("orders".to_owned(), 3)]);
         assert!(waiting.stuck(at(600), LONG).is_empty());
-    }
-
-    #[test]
-    fn stored_problem_is_read_back_only_for_its_kind_and_queue() {
-        let problems = [StoredQueueProblem::Stuck, StoredQueueProblem::Unavailable];
-        for written in problems {
-            let message = format!("x; {}; and 2 more", written.to_trouble("orders", None).blocked);
-            for read in problems {
-                assert_eq!(read.is_reported_in(&message, "orders"), read == written);
-                assert!(!read.is_reported_in(&message, "rders"));
-            }
-        }
-    }
-
-    #[test]
-    fn stored_problems_of_released_versions_are_read() {
-        let stuck = "queue orders: its dead letters are held and do not move: the queue that they lead to is full, \
-            gone or without a majority; make room there, and they move within six minutes";
-        assert!(StoredQueueProblem::Stuck.is_reported_in(stuck, "orders"));
-        let short = "queue orders: too few of its nodes are running: start them, and the queue recovers with its \
-            messages";
-        let long = format!(
-            "{short}. If all nodes run, restart the one on which `rabbitmq-queues quorum_status` shows no process"
-        );
-        assert!(StoredQueueProblem::Unavailable.is_reported_in(short, "orders"));
-        assert!(StoredQueueProblem::Unavailable.is_reported_in(&long, "orders"));
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kube::ResourceExt;
 use redrive_resources::annotations::ALLOW_RECREATE;
-use redrive_resources::{DriftAction, DriftPolicy};
+use redrive_resources::{DriftAction, DriftPolicy, QueueProblem, QueueProblemKind};
 use redrive_topology::change_list::{Blocked, BlockedBy, ChangeList, StagedStep, Step};
 use redrive_topology::consumers::{BlindSpot, ConsumerVerdict};
 use redrive_topology::desired::{Desired, QueuePurpose};
@@ -15,7 +15,7 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::observed::{Observed, Totals};
 use redrive_topology::ownership::Inventory;
-use redrive_topology::queue_troubles::{QueueTrouble, troubles_with_nodes};
+use redrive_topology::queue_troubles::{QueueTrouble, troubles};
 use redrive_topology::read_safety::ReadVhost;
 use redrive_topology::retired_queues::{self, RetiredQueue};
 use redrive_topology::validate::{Unsupported, check_broker, check_manageable};
@@ -204,9 +204,9 @@ fn pipeline_state(
 ) -> PipelineState {
     let seen = &vhost.activity.seen;
     let settled = diff.change_list.steps.is_empty() && unsupported.is_empty();
-    let troubles =
-        troubles_with_nodes(&diff.desired, &diff.change_list.draining, seen, &vhost.observed.outages);
+    let troubles = troubles(&diff.desired, &diff.change_list.draining, seen, &vhost.observed.outages);
     let drift = blocked_drift(diff, pipeline.settled, &troubles, &vhost.changes);
+    let queue_problems = troubles.iter().filter_map(to_queue_problem).collect();
     let troubles = troubles.into_iter().map(|QueueTrouble { blocked, .. }| blocked);
     let blocked = explain_first_refusal(pipeline, diff.change_list.blocked.clone()).into_iter();
     let is_external = pipeline.pipeline.spec.dead_letter.is_external;
@@ -224,6 +224,7 @@ fn pipeline_state(
         has_markers: settled
             && diff.change_list.blocked.iter().all(|blocked| blocked.by != BlockedBy::Conflict),
         blocked: blocked.chain(troubles).collect(),
+        queue_problems,
         unsupported,
         draining: diff.change_list.draining.clone(),
         moves: diff.change_list.moves.clone(),
@@ -258,6 +259,15 @@ fn pipeline_state(
             .map(str::to_owned)
             .collect(),
     }
+}
+
+fn to_queue_problem(trouble: &QueueTrouble) -> Option<QueueProblem> {
+    let problem = match trouble.blocked.by {
+        BlockedBy::Stuck => QueueProblemKind::Stuck,
+        BlockedBy::Unavailable => QueueProblemKind::Unavailable,
+        _ => return None,
+    };
+    Some(QueueProblem { queue: trouble.queue.clone(), problem })
 }
 
 fn unreadable_queues(pipeline: &PreparedPipeline, desired: &Desired, vhost: &VhostState) -> Vec<Finding> {

@@ -119,7 +119,7 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
         let texts = state.blocked.iter().map(Blocked::to_string).collect();
         return ("False", reason_of(worst.by), listed(texts));
     }
-    let mut reported = open(state);
+    let mut reported: Vec<String> = state.open_drift().map(ToString::to_string).collect();
     reported.extend(state.unlisted.iter().filter(|binding| binding.lost).map(|binding| {
         format!("exchange {} has lost its bindings to queue {} when the queue was deleted: bind it again, or delete the exchange", binding.exchange, binding.queue)
     }));
@@ -186,59 +186,26 @@ fn at_least_once(state: &PipelineState) -> ConditionUpdate {
     update(PipelineCondition::AtLeastOnce, "False", PipelineReason::ClassicQueue, text)
 }
 
-/// The message of the condition Drifted. It is a stored format: after a restart, it shows which open findings were
-/// reported.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct DriftedMessage(String);
-
-impl DriftedMessage {
-    fn from_findings(findings: Vec<String>) -> Self {
-        Self(listed(findings))
-    }
-
-    pub(super) fn from_state(state: &PipelineState) -> Self {
-        Self(drifted(state).message)
-    }
-
-    pub(super) fn from_conditions(conditions: &[Condition]) -> Option<Self> {
-        let kind = PipelineCondition::Drifted.as_str();
-        let condition = conditions.iter().find(|condition| condition.type_ == kind)?;
-        Some(Self(condition.message.clone()))
-    }
-
-    /// Whether this message reports one of the current findings. A message lists only the first findings, so it covers
-    /// the others if it equals the current message.
-    pub(super) fn reports(&self, finding: &str, current: &Self) -> bool {
-        self == current || self.0.contains(finding)
-    }
-}
-
 fn drifted(state: &PipelineState) -> ConditionUpdate {
-    let open = open(state);
     let differs = |blocked: &&Blocked| {
         use BlockedBy::{ArgumentMismatch, PolicyConflict, PolicyShadowed};
         // These obstacles count as differences even before the spec was applied, when there is no drift yet.
         matches!(blocked.by, ArgumentMismatch | PolicyShadowed | PolicyConflict)
-            || open.contains(&blocked.to_string())
+            || state.has_drift_for(blocked)
     };
     let blocked: Vec<&Blocked> = state.blocked.iter().filter(differs).collect();
     let reason = blocked.first().map_or(PipelineReason::DriftFound, |first| reason_of(first.by));
-    let mut texts: Vec<String> = blocked.iter().map(ToString::to_string).collect();
-    let others: Vec<String> = open.iter().filter(|text| !texts.contains(text)).cloned().collect();
-    texts.extend(others);
+    let others = state.open_drift().filter(|drift| !blocked.iter().any(|blocked| drift.reports(blocked)));
+    let texts: Vec<String> =
+        blocked.iter().map(ToString::to_string).chain(others.map(ToString::to_string)).collect();
     if !texts.is_empty() {
-        return update(PipelineCondition::Drifted, "True", reason, DriftedMessage::from_findings(texts).0);
+        return update(PipelineCondition::Drifted, "True", reason, listed(texts));
     }
     if !state.keeps_applied && state.blocked.iter().any(|blocked| blocked.by.refuses_edit()) {
         let text = "while an edit is refused, Redrive detects only missing objects";
         return update(PipelineCondition::Drifted, "Unknown", PipelineReason::NotSupportedYet, text);
     }
     update(PipelineCondition::Drifted, "False", PipelineReason::InSync, "no difference was found")
-}
-
-/// Drift that still exists.
-fn open(state: &PipelineState) -> Vec<String> {
-    state.drift.iter().filter(|drift| drift.is_open()).map(ToString::to_string).collect()
 }
 
 fn reason_of(by: BlockedBy) -> PipelineReason {
@@ -387,34 +354,5 @@ mod tests {
         set(&mut conditions, ready("False", PipelineReason::DriftFound), Some(2));
         assert_ne!(conditions[0].last_transition_time, before);
         assert_eq!(conditions.len(), 1);
-    }
-
-    fn stored_message(message: &str) -> DriftedMessage {
-        let mut conditions = Vec::new();
-        let drifted = update(PipelineCondition::Drifted, "True", PipelineReason::DriftFound, message);
-        set(&mut conditions, drifted, Some(1));
-        DriftedMessage::from_conditions(&conditions).unwrap()
-    }
-
-    #[test]
-    fn drifted_message_covers_unlisted_findings_only_while_it_is_unchanged() {
-        let findings: Vec<String> =
-            (0..=NAMED).map(|number| format!("exchange {number} is missing")).collect();
-        let written = DriftedMessage::from_findings(findings.clone());
-        let stored = stored_message(&written.0);
-        assert!(findings.iter().all(|finding| stored.reports(finding, &written)));
-        let changed = DriftedMessage::from_findings(findings[1..].to_vec());
-        assert!(stored.reports(&findings[1], &changed));
-        assert!(!stored.reports(&findings[NAMED], &changed));
-    }
-
-    #[test]
-    fn drifted_message_of_released_versions_is_read() {
-        let stored =
-            stored_message("queue orders.dlq is missing; its messages are lost; exchange a is missing");
-        let current = DriftedMessage::from_findings(Vec::new());
-        assert!(stored.reports("queue orders.dlq is missing; its messages are lost", &current));
-        assert!(stored.reports("exchange a is missing", &current));
-        assert!(!stored.reports("exchange b is missing", &current));
     }
 }

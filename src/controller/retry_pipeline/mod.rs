@@ -15,6 +15,7 @@ mod finalizer;
 mod freshness;
 mod inventory;
 mod obstacle;
+mod open_drift;
 mod originals;
 mod own_objects;
 mod polled;

@@ -1,11 +1,10 @@
 //! Reports the result of a reconciliation: the status if it differs, events on transitions.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 use parking_lot::Mutex;
 use redrive_resources::conditions::{PipelineCondition, PipelineReason};
 use redrive_resources::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
-use redrive_topology::change_list::Blocked;
 use redrive_topology::ownership::Inventory;
 use redrive_topology::temporary_queues;
 use redrive_topology::validate::Pipeline;
@@ -14,9 +13,10 @@ use super::super::Context;
 use super::super::api_server::WriteError;
 use super::super::events::EventKind;
 use super::super::vhost::VhostError;
-use super::conditions::{self, ConditionUpdate, DriftedMessage};
+use super::conditions::{self, ConditionUpdate};
 use super::drift::add_drift;
 use super::obstacle::Obstacle;
+use super::open_drift::OpenDrift;
 use super::state::{DetectedDrift, PipelineState};
 use super::{inventory, uid, update_status};
 
@@ -29,8 +29,8 @@ pub(crate) struct Reported(Mutex<HashMap<String, ReportedDrift>>);
 
 #[derive(Debug, Default)]
 struct ReportedDrift {
-    /// The open differences: every check finds them again, but each is reported only once. Unknown after a restart.
-    open: Option<BTreeSet<String>>,
+    /// Unknown after a restart.
+    open: Option<OpenDrift>,
     /// New drift that the API server did not accept: once it is repaired, no check finds it again.
     unreported: Vec<DetectedDrift>,
     /// Drift whose repair has started. If the repair fails halfway, no check finds the repaired part again.
@@ -72,7 +72,7 @@ impl Reported {
     pub(crate) fn drift(&self, uid: &str) -> DriftNumbers {
         let reported = self.0.lock();
         let numbers = |memory: &ReportedDrift| DriftNumbers {
-            open: memory.open.as_ref().map_or(0, BTreeSet::len),
+            open: memory.open.as_ref().map_or(0, OpenDrift::len),
             repaired: memory.repaired,
         };
         reported.get(uid).map(numbers).unwrap_or_default()
@@ -92,12 +92,12 @@ impl Reported {
         let mut reported = self.0.lock();
         let memory = reported.entry(uid(object)).or_default();
         let findings = memory.with_earlier_repairs(&state.drift, state.is_applied());
-        let open: BTreeSet<String> =
-            findings.iter().filter(|finding| finding.is_open()).map(ToString::to_string).collect();
+        let open = OpenDrift::from_findings(&findings);
         // After a restart, only the status shows what was reported.
-        let known = memory.open.take().unwrap_or_else(|| findings_in_status(object, state, &open));
+        let in_status = || object.status.as_ref().map(|status| OpenDrift::from_status(status, &open));
+        let known = memory.open.take().or_else(in_status).unwrap_or_default();
         memory.open = Some(open);
-        let is_new = |finding: &&DetectedDrift| !finding.is_open() || !known.contains(&finding.to_string());
+        let is_new = |finding: &&DetectedDrift| !finding.is_open() || !known.contains(finding);
         let repaired = findings.iter().filter(|finding| finding.action == DriftAction::Repaired).count();
         memory.repaired += i64::try_from(repaired).unwrap_or_default();
         let mut new_drift = std::mem::take(&mut memory.unreported);
@@ -138,19 +138,6 @@ impl Reported {
     pub(super) fn forget(&self, uid: &str) {
         self.0.lock().remove(uid);
     }
-}
-
-/// The open findings that the condition Drifted already reports.
-fn findings_in_status(
-    object: &RetryPipeline,
-    state: &PipelineState,
-    open: &BTreeSet<String>,
-) -> BTreeSet<String> {
-    let stored =
-        object.status.as_ref().and_then(|status| DriftedMessage::from_conditions(&status.conditions));
-    let Some(stored) = stored else { return BTreeSet::new() };
-    let current = DriftedMessage::from_state(state);
-    open.iter().filter(|finding| stored.reports(finding, &current)).cloned().collect()
 }
 
 /// Reports the state of a pipeline.
@@ -198,10 +185,9 @@ async fn write_with_drift(
 
 /// Whether findings, which have events of their own, cover everything that keeps a pipeline from being Ready.
 fn is_reported_as_drift(found: &PipelineState) -> bool {
-    let open = found.drift.iter().filter(|finding| finding.is_open());
-    let reported: Vec<String> = open.map(ToString::to_string).collect();
-    let is_reported = |blocked: &Blocked| reported.contains(&blocked.to_string());
-    !reported.is_empty() && found.unsupported.is_empty() && found.blocked.iter().all(is_reported)
+    found.open_drift().next().is_some()
+        && found.unsupported.is_empty()
+        && found.blocked.iter().all(|blocked| found.has_drift_for(blocked))
 }
 
 async fn publish_finding(object: &RetryPipeline, finding: &DetectedDrift, context: &Context) {

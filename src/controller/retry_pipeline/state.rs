@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use redrive_resources::{DriftAction, UnlistedBinding};
+use redrive_resources::{DriftAction, QueueProblem, UnlistedBinding};
 use redrive_topology::change_list::{Blocked, Move, PendingEdit};
 use redrive_topology::consumers::ConsumerVerdict;
 use redrive_topology::desired::QueuePurpose;
@@ -29,6 +29,8 @@ pub(crate) struct PipelineState {
     pub(crate) has_markers: bool,
     /// The obstacles to the change list, and the problems of the queues.
     pub(crate) blocked: Vec<Blocked>,
+    /// Those problems that take several polls to detect.
+    pub(crate) queue_problems: Vec<QueueProblem>,
     /// The features that the broker lacks.
     pub(crate) unsupported: Vec<Unsupported>,
     /// Queues that are deleted when they are empty.
@@ -83,6 +85,16 @@ impl PipelineState {
         self.interruption.is_some() && self.retired_queues.iter().any(waits)
     }
 
+    /// The differences that still exist.
+    pub(crate) fn open_drift(&self) -> impl Iterator<Item = &DetectedDrift> {
+        self.drift.iter().filter(|drift| drift.is_open())
+    }
+
+    /// Whether an obstacle is reported as drift.
+    pub(crate) fn has_drift_for(&self, blocked: &Blocked) -> bool {
+        self.drift.iter().any(|drift| drift.reports(blocked))
+    }
+
     /// Whether the broker matches the spec.
     pub(crate) fn is_applied(&self) -> bool {
         let declared = self.blocked.iter().all(|blocked| blocked.by.concerns_messages_alone());
@@ -108,11 +120,14 @@ impl DetectedDrift {
     pub(crate) fn is_open(&self) -> bool {
         self.action != DriftAction::Repaired
     }
+
+    pub(crate) fn reports(&self, blocked: &Blocked) -> bool {
+        self.action == DriftAction::Blocked && self.object == blocked.object && self.what == blocked.why
+    }
 }
 
 impl fmt::Display for DetectedDrift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Blocked drift has the same format as `Blocked`, so that the strings can be compared.
         let colon = if self.action == DriftAction::Blocked { ":" } else { "" };
         write!(f, "{}{colon} {}", self.object, self.what)
     }

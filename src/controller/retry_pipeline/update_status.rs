@@ -7,11 +7,12 @@ use kube::{Client, ResourceExt};
 use redrive_resources::conditions::{PipelineCondition, now, shortened};
 use redrive_resources::{
     ChosenQueueType, ContractQueue, DeadLetterOwnership, DetectionMode, Drift, DriftDetection, DriftFinding,
-    Duration, Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth, QueueRole, RetryMode,
-    RetryPipeline, RetryPipelineStatus, Settings,
+    Duration, Effective, EffectiveDeadLetter, MAX_QUEUE_PROBLEMS, PendingPlan, PolicySettings, QueueDepth,
+    QueueRole, RetryMode, RetryPipeline, RetryPipelineStatus, Settings,
 };
 use redrive_topology::change_list::PendingEdit;
 use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, QueuePurpose as TopologyRole};
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::model::{Queue, QueueType};
 use redrive_topology::observed::Totals;
 use redrive_topology::ownership::Inventory;
@@ -20,6 +21,7 @@ use redrive_topology::validate::Pipeline;
 use serde_json::json;
 
 use super::conditions::{self, ConditionUpdate};
+use super::open_drift::OpenDrift;
 use super::state::{DetectedDrift, PipelineState};
 use super::{applied, inventory, takeover};
 use crate::controller::api_server::WriteError;
@@ -87,8 +89,22 @@ pub(super) fn status_after(
     status.stretched_poll_interval = millis.map(redrive_resources::Duration::from_millis);
     status.unlisted_bindings.clone_from(&found.unlisted);
     status.retries_paused = found.has_paused_retries;
+    status.queue_problems = found.queue_problems.iter().take(MAX_QUEUE_PROBLEMS).cloned().collect();
+    status.unreadable = unreadable(found);
+    let open = OpenDrift::from_findings(&found.drift).to_stored();
+    if open.is_some() || status.drift.is_some() {
+        status.drift.get_or_insert_default().open = open;
+    }
     status.cleanup = None;
     status
+}
+
+fn unreadable(found: &PipelineState) -> Option<String> {
+    let warnings = found.warnings.iter().filter(|warning| warning.code == FindingCode::DeadLettersUnreadable);
+    warnings
+        .map(|warning| warning.message.clone())
+        .reduce(|all, next| format!("{all}; {next}"))
+        .map(shortened)
 }
 
 pub(super) fn set_depths(status: &mut RetryPipelineStatus, depths: &[(TopologyRole, String, Totals)]) {
@@ -244,7 +260,8 @@ fn detection(detection: &Detection) -> DriftDetection {
 /// Adds new findings to the drift count, and records the last one.
 pub(super) fn drift(before: Option<Drift>, new_drift: &[DetectedDrift]) -> Option<Drift> {
     let Some(last) = new_drift.last() else { return before };
-    let count = before.map_or(0, |drift| drift.count) + i64::try_from(new_drift.len()).unwrap_or(0);
+    let before = before.unwrap_or_default();
+    let count = before.count + i64::try_from(new_drift.len()).unwrap_or(0);
     let finding = DriftFinding {
         time: now(),
         object: shortened(last.object.clone()),
@@ -252,5 +269,5 @@ pub(super) fn drift(before: Option<Drift>, new_drift: &[DetectedDrift]) -> Optio
         by: last.by.clone().filter(|by| by.len() <= MAX_USER),
         action: last.action,
     };
-    Some(Drift { count, last: Some(finding) })
+    Some(Drift { count, last: Some(finding), open: before.open })
 }

@@ -7,14 +7,11 @@ use futures::FutureExt;
 use kube::ResourceExt;
 use kube::runtime::reflector::Store;
 use redrive_resources::conditions::{PipelineCondition, PipelineReason};
-use redrive_resources::{ChosenQueueType, Ownership, QueueRole, RetryMode, RetryPipeline};
-use redrive_topology::model::ObjectKey;
+use redrive_resources::{ChosenQueueType, Ownership, QueueProblemKind, QueueRole, RetryMode, RetryPipeline};
 use redrive_topology::ownership::ExistingPipelines;
-use redrive_topology::queue_troubles::StoredQueueProblem;
 
 use super::cleanup::is_about_to_delete;
 use super::conditions::reported_mistake;
-use super::inventory;
 use crate::controller::GuardedPipeline;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{Pipelines, ReportedProblems, WatchedQueues};
@@ -104,25 +101,10 @@ fn watched_queues(object: &RetryPipeline) -> WatchedQueues {
 
 fn reported_problems(object: &RetryPipeline) -> Option<ReportedProblems> {
     let status = object.reported_status()?;
-    let messages: Vec<&str> = status.conditions.iter().map(|condition| condition.message.as_str()).collect();
-    let queues: Vec<String> = inventory::read(object).into_keys().filter_map(queue_name).collect();
-    let reported = |problem: StoredQueueProblem| {
-        let queues = queues
-            .iter()
-            .filter(|queue| messages.iter().any(|message| problem.is_reported_in(message, queue)));
-        queues.cloned().collect()
-    };
     let consumers = reported_mistake(object).map(|mistake| (object.spec.source.queue.name.clone(), mistake));
     Some(ReportedProblems {
-        stuck: reported(StoredQueueProblem::Stuck),
-        unavailable: reported(StoredQueueProblem::Unavailable),
+        stuck: status.queues_with(QueueProblemKind::Stuck),
+        unavailable: status.queues_with(QueueProblemKind::Unavailable),
         consumers,
     })
-}
-
-fn queue_name(object: ObjectKey) -> Option<String> {
-    match object {
-        ObjectKey::Queue(name) => Some(name),
-        _ => None,
-    }
 }

@@ -2043,6 +2043,11 @@ spec:
                     - time
                     - what
                     type: object
+                  open:
+                    description: 'Up to 256 differences that still exist: 4 bytes each, a hash. A restarted operator does not report them again.'
+                    format: byte
+                    maxLength: 1368
+                    type: string
                 required:
                 - count
                 type: object
@@ -2411,6 +2416,28 @@ spec:
                 - hash
                 - why
                 type: object
+              queueProblems:
+                description: Up to 8 queues that are unavailable, or whose dead letters are stuck.
+                items:
+                  description: A queue whose messages don't move.
+                  properties:
+                    problem:
+                      description: Stuck or Unavailable.
+                      enum:
+                      - Stuck
+                      - Unavailable
+                      type: string
+                    queue:
+                      description: The queue.
+                      maxLength: 255
+                      type: string
+                  required:
+                  - problem
+                  - queue
+                  type: object
+                maxItems: 8
+                type: array
+                x-kubernetes-list-type: atomic
               queues:
                 description: Messages in each queue, at most a minute old when written.
                 items:
@@ -2726,6 +2753,10 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              unreadable:
+                description: Why the settings of a queue keep Redrive from reading its dead letters, and what to change.
+                maxLength: 1024
+                type: string
             type: object
         required:
         - spec

@@ -1,5 +1,6 @@
 //! The drift that the operator reports in the status.
 
+use k8s_openapi::ByteString;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +15,15 @@ pub struct Drift {
     /// The most recent drift.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<DriftFinding>,
+    /// Up to 256 differences that still exist: 4 bytes each, a hash. A restarted operator does not report them again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "open_drift")]
+    pub open: Option<ByteString>,
+}
+
+/// 1,024 bytes, which are 1,368 characters of base64.
+fn open_drift(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"type": "string", "format": "byte", "maxLength": 1_368})
 }
 
 /// How soon Redrive detects drift.

@@ -6,7 +6,6 @@ use kube::ResourceExt;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_topology::formatting::shell_word;
-use redrive_topology::read_safety::UNREADABLE_WARNING;
 use serde_json::{Value, json};
 
 use super::{ALL_HEADERS, ReplayPolicy, ReplayPreset, RetryPipeline, RetryPipelineSpec, TargetKind};
@@ -78,12 +77,13 @@ impl RetryPipeline {
     }
 
     fn reported_obstacle(&self) -> Option<String> {
-        let conditions = &self.status.as_ref()?.conditions;
-        let ready = conditions.iter().find(|one| one.type_ == PipelineCondition::Ready.as_str())?;
+        let status = self.status.as_ref()?;
+        let ready = status.conditions.iter().find(|one| one.type_ == PipelineCondition::Ready.as_str())?;
         let unusable = self.why_unusable().filter(|_| self.spec.suspend || ready.status == "False");
-        let unreadable =
-            ready.message.find(UNREADABLE_WARNING).map(|start| ready.message[start..].to_owned());
-        unusable.into_iter().chain(unreadable).reduce(|first, second| format!("{first}; {second}"))
+        unusable
+            .into_iter()
+            .chain(status.unreadable.clone())
+            .reduce(|first, second| format!("{first}; {second}"))
     }
 
     fn possible_on_call_jobs(&self) -> impl Iterator<Item = (&'static str, &'static [PolicyNeed])> {

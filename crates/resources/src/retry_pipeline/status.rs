@@ -1,6 +1,6 @@
 //! The status of a pipeline.
 //!
-//! Every field is bounded: the largest allowed pipeline has a status below 72 KiB, even during a migration, and its
+//! Every field is bounded: the largest allowed pipeline has a status below 76 KiB, even during a migration, and its
 //! replays add up to 30 kB; etcd accepts 1.5 MiB. The validation of the spec ensures that: see `topology::budget`.
 
 use k8s_openapi::ByteString;
@@ -11,8 +11,8 @@ use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, JsonObject, Time, is_false, schema};
 use super::{
     AuditLevel, ChosenQueueType, CollectorStatus, ConsumerStatus, DeadLetterOwnership, DeadLetterSurvey,
-    DeletionPolicy, Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership, RecentErrors, RecordedLedger,
-    RecoveryStatus, RetryMode, Settings, TargetKind,
+    DeletionPolicy, Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership, QueueProblem, RecentErrors,
+    RecordedLedger, RecoveryStatus, RetryMode, Settings, TargetKind,
 };
 
 /// The status of a pipeline, written by the operator.
@@ -110,6 +110,11 @@ pub struct RetryPipelineStatus {
     #[schemars(length(max = 128), extend("x-kubernetes-list-type" = "atomic"))]
     pub queues: Vec<QueueDepth>,
 
+    /// Up to 8 queues that are unavailable, or whose dead letters are stuck.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8), extend("x-kubernetes-list-type" = "atomic"))]
+    pub queue_problems: Vec<QueueProblem>,
+
     /// When the operator first saw the dead-letter queue's count in queues. An equal count is not recorded again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters_counted: Option<Time>,
@@ -117,6 +122,11 @@ pub struct RetryPipelineStatus {
     /// The causes of the dead letters, from the last scan. Absent if the queue is empty or is not scanned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters: Option<DeadLetterSurvey>,
+
+    /// Why the settings of a queue keep Redrive from reading its dead letters, and what to change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1_024))]
+    pub unreadable: Option<String>,
 
     /// With spec.consumerSelector: the releases and the rollouts of those pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -213,15 +213,12 @@ impl ReadFacts {
     }
 }
 
-/// The start of [`ReadVhost::warning`]. Such warnings end the message of a pipeline's condition Ready.
-pub const UNREADABLE_WARNING: &str = "dead letters can't be inspected or replayed";
-
 impl<'a> ReadVhost<'a> {
     /// A warning if the declarations of the vhost already show that a queue will be refused.
     pub fn warning(&self, queue: &'a str, allows_unknown: bool) -> Option<String> {
         let facts = self.facts(queue, &ReportedQueue { bytes: Some(0), ..ReportedQueue::default() })?;
         let refusal = facts.refusal(ReaderOptions { allows_unknown, is_periodic: false })?;
-        Some(format!("{UNREADABLE_WARNING}: {refusal}"))
+        Some(format!("dead letters can't be inspected or replayed: {refusal}"))
     }
 
     /// Whether the queue's settings are known to be safe for the operator's periodic reads.

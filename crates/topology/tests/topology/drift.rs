@@ -274,7 +274,7 @@ fn retry_queue_consumers_and_stuck_dead_letters_are_reported() {
         stuck: users(&["orders", "spy", "orders.retry.7"]),
         ..QueueFindings::default()
     };
-    let found = troubles(&desired, &["orders.retry.7".to_owned()], &seen);
+    let found = troubles(&desired, &["orders.retry.7".to_owned()], &seen, &Default::default());
     let told: Vec<(&str, Option<&str>)> =
         found.iter().map(|trouble| (trouble.blocked.object.as_str(), trouble.by.as_deref())).collect();
     assert_eq!(
@@ -287,7 +287,7 @@ fn retry_queue_consumers_and_stuck_dead_letters_are_reported() {
         ]
     );
     assert!(found.iter().all(|trouble| trouble.blocked.by.concerns_messages_alone()));
-    assert_eq!(troubles(&desired, &[], &QueueFindings::default()), []);
+    assert_eq!(troubles(&desired, &[], &QueueFindings::default(), &Default::default()), []);
 }
 
 #[test]

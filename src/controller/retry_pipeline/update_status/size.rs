@@ -10,8 +10,8 @@ use redrive_resources::conditions::PipelineCondition::{
 };
 use redrive_resources::conditions::{MAX_MESSAGE, PipelineCondition, ReplayReason, now};
 use redrive_resources::{
-    Cleanup, CleanupStage, Condition, Drift, DriftAction, DriftFinding, PendingPlan, ReplayRecord,
-    RetryPipeline, RetryPipelineStatus,
+    Cleanup, CleanupStage, Condition, Drift, DriftAction, DriftFinding, PendingPlan, QueueProblem,
+    QueueProblemKind, ReplayRecord, RetryPipeline, RetryPipelineStatus,
 };
 use redrive_topology::desired::{self, Desired, Generations};
 use redrive_topology::diff::client_contract;
@@ -26,10 +26,10 @@ use super::status_after;
 use crate::controller::broker_events::Detection;
 
 /// The maximum size of a status in JSON, without replays, in bytes.
-const MOST: usize = 72 << 10;
+const MOST: usize = 76 << 10;
 
 /// The maximum size with a full history of replays, in bytes.
-const MOST_WITH_REPLAYS: usize = 100_000;
+const MOST_WITH_REPLAYS: usize = 105_000;
 
 /// The group of names that has its maximum length. All other names share one length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -176,6 +176,10 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         complete: true,
         has_markers: true,
         blocked: Vec::new(),
+        queue_problems: vec![
+            QueueProblem { queue: long("q", 255), problem: QueueProblemKind::Unavailable };
+            100
+        ],
         unsupported: Vec::new(),
         draining: Vec::new(),
         moves: Vec::new(),
@@ -193,7 +197,10 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         detection: Some(Detection::Polling(long("", MAX_MESSAGE))),
         stretched_interval: Some(std::time::Duration::from_secs(86_400)),
     };
-    let mut status = status_after(&task.object, &task.pipeline, &found);
+    with_longest_messages(status_after(&task.object, &task.pipeline, &found))
+}
+
+fn with_longest_messages(mut status: RetryPipelineStatus) -> RetryPipelineStatus {
     let message = long("", MAX_MESSAGE);
     let condition = |kind: &PipelineCondition| Condition {
         type_: kind.to_string(),
@@ -214,7 +221,9 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         by: Some(long("u", 255)),
         action: DriftAction::Repaired,
     };
-    status.drift = Some(Drift { count: i64::MAX, last: Some(finding) });
+    status.drift =
+        Some(Drift { count: i64::MAX, last: Some(finding), open: Some(ByteString(vec![7; 1_024])) });
+    status.unreadable = Some(message.clone());
     status.pending_plan = Some(PendingPlan { hash: long("h", 64), why: message });
     status.cleanup = Some(Cleanup { stage: CleanupStage::ProvingAgain, since: now() });
     status
@@ -248,7 +257,7 @@ fn parts(status: &RetryPipelineStatus) -> String {
 }
 
 #[test]
-fn the_largest_status_stays_below_72_kib_and_below_100_kb_with_all_replays() {
+fn the_largest_status_stays_below_76_kib_and_below_105_kb_with_all_replays() {
     let mut largest_of_all = 0;
     for mode in ["Broker", "Application", "Native", "None"] {
         for ownership in ["Managed", "Shared", "External"] {

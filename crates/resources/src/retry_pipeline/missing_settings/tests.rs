@@ -105,16 +105,21 @@ fn search_for_the_key_of_a_record_needs_no_message_key() {
 }
 
 #[rstest]
-#[case("True", format!("all match, but {UNREADABLE_WARNING}: the remedy"))]
-#[case("False", "the remedy".to_owned())]
-fn refusal_names_the_obstacle_in_the_status(#[case] status: &str, #[case] message: String) {
+#[case::unreadable("True", "all match", Some("the remedy"))]
+#[case::not_ready("False", "the remedy", None)]
+fn refusal_names_the_obstacle_in_the_status(
+    #[case] status: &str,
+    #[case] message: &str,
+    #[case] unreadable: Option<&str>,
+) {
     let ready = json!({
         "type": "Ready", "status": status, "reason": "Any", "message": message,
         "lastTransitionTime": "2026-11-29T22:00:00Z",
     });
-    let pipeline = pipeline(&json!({}), &json!({"status": {"conditions": [ready]}}));
+    let pipeline =
+        pipeline(&json!({}), &json!({"status": {"conditions": [ready], "unreadable": unreadable}}));
     let text = replay(json!({"to": {"discard": {}}})).to_settings(&pipeline).unwrap_err().to_string();
-    assert!(text.contains(": the remedy\n") && text.ends_with("-n shop"), "{text}");
+    assert!(text.contains(" the remedy\n") && text.ends_with("-n shop"), "{text}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A pipeline is deleted and created again, or loses objects, while its queues are recreated: no message is stranded.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use redrive_testkit::full::{cases, sample};
@@ -392,7 +392,7 @@ fn removed_quarantine_with_messages_is_reported_even_if_unmarked_or_unavailable(
             let retired = retired_queues::list(&diff, observed);
             assert!(retired.iter().any(|queue| queue.name == QUEUE && queue.strands_messages), "{kind}");
             let down = QueueFindings { unavailable: [QUEUE.to_owned()].into(), ..QueueFindings::default() };
-            assert_eq!(troubles(&diff.desired, &diff.change_list.draining, &down).len(), 1);
+            assert_eq!(troubles(&diff.desired, &diff.change_list.draining, &down, &BTreeMap::new()).len(), 1);
             let marker =
                 observed.bindings_to(&Destination::Queue(QUEUE.into())).next().expect("marked").clone();
             bench.lab.world.write(&Write::Unbind(marker)).expect("deleted by hand");

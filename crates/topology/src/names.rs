@@ -8,9 +8,6 @@ use sha2::{Digest, Sha256};
 /// The longest name that AMQP can carry, in bytes (`shortstr`).
 pub const MAX_NAME_BYTES: usize = 255;
 
-/// The longest policy pattern that the broker accepts, in bytes.
-pub const MAX_PATTERN_BYTES: usize = 1024;
-
 /// The internal exchange whose bindings are the ownership markers.
 pub const OWNER_EXCHANGE: &str = "redrive.owner";
 
@@ -250,6 +247,9 @@ mod tests {
         assert_eq!(exact_pattern("a+b(c)[d]$^?*{2}\\|"), "^a\\+b\\(c\\)\\[d\\]\\$\\^\\?\\*\\{2\\}\\\\\\|\\z");
         assert_eq!(exact_pattern("zakaz-é"), "^zakaz-é\\z");
     }
+
+    /// The longest policy pattern that the broker accepts.
+    const MAX_PATTERN_BYTES: usize = 1024;
 
     #[test]
     fn the_pattern_of_the_longest_name_stays_below_the_limit() {

@@ -1,4 +1,4 @@
-//! A worker compares the pipeline with the facts of its plan, whatever the findings say.
+//! A worker compares the pipeline with the facts of its plan, and ignores the texts of the findings.
 
 use std::time::Duration;
 

@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[rstest]
-    fn refused_user_is_named_whatever_the_name_is(#[values(":app", "oauth2:token")] name: &str) {
+    fn refusal_names_a_user_with_a_colon(#[values(":app", "oauth2:token")] name: &str) {
         let login = RefusedLogin::User(name.to_owned());
         let error = BrokerError::Unauthorized { address: String::new(), login };
         assert!(error.to_string().contains(&format!("{name:?}")), "{error}");

@@ -43,12 +43,11 @@ pub use self::append::{
     AppendedMessage, BatchReceipt, ContentRefusal, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
     UnpublishableMessage, WriteOutcome,
 };
-#[cfg_attr(not(feature = "nats"), allow(unused_imports))]
 pub use self::collector::{
     CollectorCounts, CollectorSpec, DeadLetterCollector, StreamAction, StreamChange, StreamComparison,
     StreamDeletion, StreamDeletionMode,
 };
-#[cfg_attr(not(feature = "nats"), allow(unused_imports))]
+#[cfg(feature = "nats")]
 pub(crate) use self::collector::{CollectorReport, StreamReservation};
 pub use self::error::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
 pub use self::leased_queues::LeasedQueues;

@@ -47,7 +47,9 @@ impl SqsPlanCheck {
                 self.general.push(Finding::info(FindingCode::ConsumersUncounted, message));
             }
             let list_exits = {
-                let (name, target, query) = (name.clone(), target.clone(), watch.query.clone());
+                let name = name.clone();
+                let target = target.clone();
+                let query = watch.query.clone();
                 move |outgoing: &OutgoingMessages| list_target_exits(&name, &target, &query, outgoing)
             };
             self.list_exits = Some(Box::new(list_exits.clone()));

@@ -237,9 +237,6 @@ pub fn remove_custom_wrappers(message: &mut Message, frameworks: &FrameworkTable
         return !is_unread_wrapper(message, &payload, frameworks);
     };
     let Some(event) = place.read(&body.bytes) else { return false };
-    if !event.body.is_ascii() && has_two_readings(message, &payload) {
-        return false;
-    }
     let may_be_binary = field.is_base64.is_none()
         && place.encoding == ContentEncoding::String
         && base64_text::decode(&event.body).is_some();
@@ -254,14 +251,6 @@ pub fn remove_custom_wrappers(message: &mut Message, frameworks: &FrameworkTable
     }
     message.body = event.body;
     !may_be_binary
-}
-
-/// Whether a wrapper is valid UTF-8 and declares another character set, so that a conversion could damage its payload.
-fn has_two_readings(message: &Message, payload: &Payload<'_>) -> bool {
-    payload.layer(0).is_ok_and(|declared| {
-        matches!(declared.format, BodyFormat::Charset(_))
-            && DecodedBody::for_cause(message).is_ok_and(|body| body.bytes != declared.bytes)
-    })
 }
 
 /// Whether the error was read from a wrapper whose payload can't be read. A replay would publish the whole wrapper.

@@ -252,7 +252,7 @@ impl SearchableText {
                 self.gaps.schema_failures = 1;
                 return;
             }
-            Err(BodyError::Malformed(_) | BodyError::UnknownCharset) => {
+            Err(BodyError::Malformed(_) | BodyError::Mislabelled(_) | BodyError::UnknownCharset) => {
                 self.compression = Compression::of(message).unwrap_or_default();
                 let bytes =
                     body::decompress(&message.body, self.compression).unwrap_or(Cow::Borrowed(&message.body));

@@ -55,6 +55,10 @@ pub(super) fn decode<'a>(bytes: &'a [u8], charset: &'static Encoding) -> Result<
     }
     match charset.decode_with_bom_removal(bytes) {
         (_, true) => Err(BodyError::Malformed(charset.name())),
+        // Practically no text of another character set is valid UTF-8, and a conversion would turn it into other words.
+        (Cow::Owned(text), _) if !text.is_empty() && is_printable(bytes) && str::from_utf8(bytes).is_ok() => {
+            Err(BodyError::Mislabelled(charset.name()))
+        }
         (Cow::Owned(text), _) if text.len() > MAX_DECODED_BYTES => Err(BodyError::TooLarge(charset.name())),
         (text, _) => Ok(text),
     }

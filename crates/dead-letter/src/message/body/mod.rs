@@ -31,6 +31,8 @@ pub enum BodyError {
     Invalid(&'static str),
     #[error("the body is not valid {0}: it is binary or damaged, or must declare its character set")]
     Malformed(&'static str),
+    #[error("the body declares {0}, but is valid UTF-8: its producer must declare the right character set")]
+    Mislabelled(&'static str),
     #[error("the content type of the body names an unknown character set")]
     UnknownCharset,
     #[error("the body is not decoded: {0}")]

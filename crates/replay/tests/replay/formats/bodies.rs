@@ -136,6 +136,11 @@ fn body_that_is_not_decoded_is_counted_and_fails_a_selector(
 )]
 #[case::pickle(message(b"\x80\x04\x8c\x04city\x94.", "binary"), BodyError::Malformed("UTF-8"))]
 #[case::utf_8_declared_as_utf_16(message(r#"{"city":"Bonn"}"#, "utf-16"), BodyError::Malformed("UTF-16LE"))]
+#[case::utf_8_that_is_valid_utf_16(
+    message(r#"{"city":"Ulm"}"#, "utf-16"),
+    BodyError::Mislabelled("UTF-16LE")
+)]
+#[case::utf_8_declared_as_latin_1(message(JSON, "ISO-8859-1"), BodyError::Mislabelled("windows-1252"))]
 #[case::half_a_character(message(b"\xff\xfec\0i", ""), BodyError::Malformed("UTF-16LE"))]
 #[case::unknown_in_the_type(message(JSON, "application/json; charset=utf-7"), BodyError::UnknownCharset)]
 #[case::ebcdic(message(b"\xc0\x7f\x83\x89\xa3\xa8\x7f", "cp037"), BodyError::Malformed("UTF-8"))]
@@ -164,11 +169,6 @@ fn body_that_is_not_text_in_its_charset_matches_no_test_and_no_negation(
 fn binary_body_is_shown_without_its_compression() {
     let text = searchable(&message(zstd(b"\x80\x04city"), ""));
     assert_eq!((text.body.as_slice(), text.compression), (&b"\x80\x04city"[..], Some(Compression::Zstd)));
-}
-
-#[test]
-fn declared_charset_applies_even_if_the_bytes_are_valid_utf_8() {
-    assert_eq!(read_city(&message(JSON, "ISO-8859-1")).unwrap(), "KÃ¶ln");
 }
 
 #[test]

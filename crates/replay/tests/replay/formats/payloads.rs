@@ -310,8 +310,7 @@ fn wrapper_that_is_not_read_keeps_its_cause_and_stays(
 
 #[rstest]
 #[case::latin_1(b"{\"error\":\"x\",\"event\":[\"K\xf6ln\"]}", Some(r#"["Köln"]"#))]
-#[case::utf_8_in_the_payload(r#"{"error":"x","event":["Köln"]}"#.as_bytes(), None)]
-#[case::utf_8_in_the_error(r#"{"error":"Köln","event":["Bonn"]}"#.as_bytes(), Some(r#"["Bonn"]"#))]
+#[case::utf_8(r#"{"error":"x","event":["Köln"]}"#.as_bytes(), None)]
 fn wrapper_declared_as_latin_1_never_gives_a_damaged_payload(
     #[case] body: &[u8],
     #[case] published: Option<&str>,

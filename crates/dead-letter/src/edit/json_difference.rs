@@ -21,7 +21,10 @@ pub struct JsonDifference {
 
 /// The differences, in an order in which a patch can apply them. White space, escapes and the order of keys don't count.
 pub fn differences(before: &[u8], after: &[u8]) -> serde_json::Result<Vec<JsonDifference>> {
-    let parse = |text| RawValue::from_string(compact(serde_json::from_slice::<&RawValue>(text)?.get()));
+    let parse = |text: &[u8]| {
+        let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
+        RawValue::from_string(compact(serde_json::from_slice::<&RawValue>(text)?.get()))
+    };
     let mut found = Vec::new();
     compare(String::new(), Some(&parse(before)?), Some(&parse(after)?), &mut found);
     Ok(found)
@@ -131,6 +134,7 @@ mod tests {
 
     #[rstest]
     #[case(r#"{"a":1e999,"b":"\u6771"}"#, "{\r\n \"b\": \"東\", \"a\": 1e999 }", "[]")]
+    #[case("\u{feff}[1]", "\u{feff}[2]", r#"[{"op":"replace","path":"/0","value":2}]"#)]
     #[case(
         "[123456789012345678901234567890]",
         "[123456789012345678901234567891]",

@@ -1,10 +1,15 @@
 //! The signals that stop a command: Ctrl-C, SIGTERM, and SIGHUP from a closed terminal.
 
 use std::io::{IsTerminal as _, stdout};
+use std::time::{Duration, Instant};
 
 use futures::stream::{self, Stream, StreamExt as _};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
+
+/// A signal that follows the first one this soon is the same request. `timeout` sends each signal twice: to the process,
+/// and to its group.
+const SAME_REQUEST: Duration = Duration::from_millis(200);
 
 #[derive(Debug, thiserror::Error)]
 #[error("signals can't be received: {0}")]
@@ -14,10 +19,9 @@ pub(super) struct SignalError(#[source] std::io::Error);
 pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), SignalError> {
     let mut signals = stop_signals()?;
     tokio::spawn(async move {
-        let mut is_requested = false;
+        let mut requests = StopRequests::default();
         while let Some(kind) = signals.next().await {
-            // SIGHUP never counts as the second signal: both the shell and the kernel send it when a terminal closes.
-            if kind != SignalKind::hangup() && std::mem::replace(&mut is_requested, true) {
+            if requests.is_second(kind, Instant::now()) {
                 tracing::warn!("received a second signal to stop: exiting without finishing running work");
                 std::process::exit(1);
             }
@@ -26,6 +30,18 @@ pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), SignalE
         }
     });
     Ok(())
+}
+
+#[derive(Default)]
+struct StopRequests {
+    first: Option<Instant>,
+}
+
+impl StopRequests {
+    /// SIGHUP never counts: both the shell and the kernel send it when a terminal closes.
+    fn is_second(&mut self, kind: SignalKind, now: Instant) -> bool {
+        kind != SignalKind::hangup() && now - *self.first.get_or_insert(now) > SAME_REQUEST
+    }
 }
 
 /// Completes on the first signal.
@@ -63,6 +79,22 @@ fn ignores_hangup(process_status: &str) -> Option<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_later_signal_is_a_second_request() {
+        let start = Instant::now();
+        let mut requests = StopRequests::default();
+        let signals = [
+            (SignalKind::hangup(), 0),
+            (SignalKind::terminate(), 1_000),
+            (SignalKind::terminate(), 1_020),
+            (SignalKind::hangup(), 2_000),
+            (SignalKind::interrupt(), 2_000),
+        ];
+        let are_second =
+            signals.map(|(kind, millis)| requests.is_second(kind, start + Duration::from_millis(millis)));
+        assert_eq!(are_second, [false, false, false, false, true]);
+    }
 
     #[test]
     fn nohup_is_recognised_by_the_ignored_signals() {

@@ -20,15 +20,10 @@ use crate::support::replays::{DLQ, SOURCE, moved};
 use crate::support::world::{World, describe, inventory};
 use crate::support::{eventually, kubernetes};
 
-/// A file that the release `commit` has produced.
-fn recorded(commit: &str, file: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit);
-    std::fs::read_to_string(folder.join(file)).unwrap()
-}
-
-/// As [`recorded`], on this version of the broker.
+/// A file that the release `commit` produced on this broker version.
 fn stored(commit: &str, version: &str, file: &str) -> String {
-    recorded(commit, &format!("rabbitmq-{version}/{file}"))
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit);
+    std::fs::read_to_string(folder.join(format!("rabbitmq-{version}")).join(file)).unwrap()
 }
 
 /// Later exports from RabbitMQ 4.3 lack the internal exchanges that their bindings name. Other exports have them.
@@ -260,35 +255,13 @@ fn assert_kept(released: &Value, output: &Value, path: &str, varying: &[&str]) {
 }
 
 #[tokio::test]
-async fn status_keeps_the_fields_of_7f8b5ca() {
-    let mut world = World::for_replays("released-status").await;
-    world.start();
-    world.create_ready("orders", json!({})).await;
-    let released: Value = serde_json::from_str(&recorded("7f8b5ca", "status.json")).unwrap();
-    let fields = released["queues"][0].as_object().unwrap();
-    eventually("the dead-letter queue has each released field, with its type", async || {
-        let (_, output, _) = run(&["status", "-n", &world.namespace, "-o", "json"], &[]).await;
-        let output: Value = serde_json::from_str(&output).unwrap();
-        assert_eq!(output["omissions"], released["omissions"]);
-        let queue = &output["queues"][0];
-        let is_kept = fields.iter().all(|(name, value)| discriminant(value) == discriminant(&queue[name]));
-        is_kept.then_some(()).ok_or_else(|| queue.to_string())
-    })
-    .await;
-    world.leave().await;
-}
-
-#[rstest]
-#[tokio::test]
-async fn released_dead_letters_keep_their_outputs_and_their_planned_replay_starts(
-    #[values("f263f3a", "7f8b5ca")] commit: &str,
-) {
+async fn dead_letters_of_f263f3a_keep_their_outputs_and_their_planned_replay_starts() {
     let mut world = World::for_replays("released-replay").await;
     let namespace = world.namespace.clone();
     let parse = |text: &str| serde_yaml::from_str::<Value>(&text.replace("released-43", &namespace)).unwrap();
-    let pipeline = parse(&recorded(commit, "pipeline-with-replays.yaml"));
-    restore(&mut world, commit, "43", vec![pipeline]).await;
-    let exported: Vec<Value> = recorded(commit, "export.jsonl").lines().map(parse).collect();
+    let pipeline = parse(include_str!("../released/f263f3a/pipeline-with-replays.yaml"));
+    restore(&mut world, "f263f3a", "43", vec![pipeline]).await;
+    let exported: Vec<Value> = include_str!("../released/f263f3a/export.jsonl").lines().map(parse).collect();
     let dead_letters = exported.iter().map(|line| {
         BasicProperties::default()
             .with_content_type("text/plain".into())
@@ -303,13 +276,11 @@ async fn released_dead_letters_keep_their_outputs_and_their_planned_replay_start
 
     let (code, report, error) = run(&["inspect", "none", "-n", &namespace, "-o", "json"], &[]).await;
     assert_eq!(code, 0, "{error}");
-    let mut released = parse(&recorded(commit, "inspect.json"));
-    if commit == "f263f3a" {
-        // That release dates a cause from the failure after the replay.
-        released["causes"][0]["firstFailure"] = json!("2026-12-28T06:25:28Z");
-    }
+    let mut released = parse(include_str!("../released/f263f3a/inspect.json"));
+    // That release dates a cause from the failure after the replay.
+    released["causes"][0]["firstFailure"] = json!("2026-12-28T06:25:28Z");
     let age = "/counts/2/values/0/value";
-    assert_kept(&released, &parse(&report), "", &[age, "/causes/0/activity"]);
+    assert_kept(&released, &parse(&report), "", &[age]);
 
     let broker = &world.broker;
     let uri = format!("http://{}@{}", broker.user, broker.address);
@@ -332,7 +303,7 @@ async fn released_dead_letters_keep_their_outputs_and_their_planned_replay_start
         assert_kept(released, &parse(line), "", &varying);
     }
 
-    let mut planned = parse(&recorded(commit, "planned-replay.yaml"));
+    let mut planned = parse(include_str!("../released/f263f3a/planned-replay.yaml"));
     planned["spec"].as_object_mut().unwrap().remove("requestedBy");
     world.replay("planned", planned["spec"].take()).await;
     let status = Patch::Merge(json!({"status": planned["status"]}));

@@ -2,9 +2,8 @@
 
 use std::process::{Command, Stdio};
 
-use reqwest::Method;
 use rstest::rstest;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::support::broker::Broker;
 use crate::support::variable;
@@ -71,7 +70,7 @@ async fn an_edit_waits_while_the_broker_is_drained(#[values("43", "40")] version
     let _own = OwnBrokers::start(version).await;
     let broker = OwnBrokers::of(version).await;
     let mut world = World::on(version, "drained").await;
-    world.broker.call(Method::DELETE, &["vhosts", &world.vhost], Value::Null).await;
+    world.broker.delete_vhost(&world.vhost).await;
     world.proxy.lead_to(&broker.address);
     world.broker = broker;
     world.broker.create_vhost(&world.vhost).await;

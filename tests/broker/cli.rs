@@ -9,6 +9,7 @@ use redrive_brokers::address_guard::AddressGuard;
 use redrive_brokers::rabbitmq::connection::EndpointParts;
 use redrive_brokers::rabbitmq::{Endpoint, Management};
 use redrive_resources::RetryPipelineSpec;
+use redrive_testkit::vhosts;
 use redrive_topology::change_list::Step;
 use redrive_topology::diff::{self, ComparisonInput};
 use redrive_topology::effective::PolicyIndex;
@@ -48,13 +49,17 @@ impl Vhost {
         .unwrap();
         let management = Management::new(&endpoint, AddressGuard::new(true, [])).unwrap();
         let vhost = Self { uri, name, management };
-        vhost.call(reqwest::Method::PUT).await;
+        vhosts::create(&|method| vhost.request(method)).await;
         vhost
     }
 
-    async fn call(&self, method: reqwest::Method) {
+    async fn delete(&self) {
+        vhosts::delete(&|method| self.request(method)).await;
+    }
+
+    fn request(&self, method: reqwest::Method) -> reqwest::RequestBuilder {
         let url = self.uri.join(&format!("/api/vhosts/{}", self.name)).unwrap();
-        reqwest::Client::new().request(method, url).send().await.unwrap().error_for_status().unwrap();
+        reqwest::Client::new().request(method, url)
     }
 
     /// A manifest whose pipeline lives in this vhost.
@@ -140,7 +145,7 @@ impl Drop for Vhost {
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-                runtime.block_on(self.call(reqwest::Method::DELETE));
+                runtime.block_on(self.delete());
             });
         });
     }

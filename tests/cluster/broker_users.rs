@@ -253,7 +253,7 @@ async fn check_no_more(version: &str) {
         let seen = as_user(&world, user, Method::GET, &format!("queues/{other}"), Value::Null).await;
         assert!(!seen.is_success(), "{user} sees the queues of another vhost: {seen}");
     }
-    world.broker.delete(&["vhosts", &other]).await;
+    world.broker.delete_vhost(&other).await;
     leave(world, &[&operator, &replayer]).await;
 }
 
@@ -320,7 +320,7 @@ async fn the_management_api_creates_the_same_user_as_rabbitmqctl() {
     };
     assert_eq!(rights(&users[1]).await, rights(&users[0]).await);
     assert_eq!(as_user(&world, &users[1], Method::GET, "whoami", Value::Null).await, StatusCode::OK);
-    broker.delete(&["vhosts", &vhost]).await;
+    broker.delete_vhost(&vhost).await;
     leave(world, &[&users[0], &users[1]]).await;
 }
 

@@ -184,7 +184,7 @@ async fn deletion_after_the_vhost_is_gone_reports_no_orphans() {
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;
     world.create_ready("carts", deletion("Delete")).await;
-    world.broker.delete(&["vhosts", &world.vhost]).await;
+    world.broker.delete_vhost(&world.vhost).await;
     world.delete("orders").await;
     world.delete("carts").await;
     world.until_gone("orders").await;

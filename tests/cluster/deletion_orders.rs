@@ -43,7 +43,7 @@ async fn take(world: &World, step: Step) {
             let path = ["permissions", &world.vhost, &world.namespace];
             world.broker.call(Method::DELETE, &path, Value::Null).await;
         }
-        Step::Vhost => world.broker.delete(&["vhosts", &world.vhost]).await,
+        Step::Vhost => world.broker.delete_vhost(&world.vhost).await,
         Step::Pipeline => world.delete("orders").await,
     }
 }

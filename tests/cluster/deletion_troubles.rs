@@ -127,7 +127,7 @@ impl Case {
                 let path = ["permissions", &world.vhost, &world.namespace];
                 world.broker.call(Method::DELETE, &path, Value::Null).await;
             }
-            (Vhost, _) => world.broker.delete(&["vhosts", &world.vhost]).await,
+            (Vhost, _) => world.broker.delete_vhost(&world.vhost).await,
             (BrokerDown, _) => world.proxy.rule(|_| Action::Cut),
             (KubernetesRights, _) => take_rights(world).await,
             (Cluster, Some(owner)) => owner.delete_if_there(CLUSTER).await,

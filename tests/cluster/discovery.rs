@@ -169,7 +169,7 @@ async fn topology_is_declared_again_on_a_recreated_cluster() {
     assert_eq!(new.names("queues", &world.vhost).await.len(), 4);
     let drift = after.status.as_ref().unwrap().drift.as_ref();
     assert!(drift.is_none(), "what was never there was not lost: {drift:?}");
-    new.delete(&["vhosts", &world.vhost]).await;
+    new.delete_vhost(&world.vhost).await;
     world.leave().await;
 }
 
@@ -195,7 +195,7 @@ async fn cluster_recreated_while_the_operator_is_down_is_treated_as_new() {
     assert_ne!(cluster_uid(&pipeline), cluster_uid(&before));
     new.delete(&["queues", &world.vhost, "orders.queue.dlq"]).await;
     world.ready("orders").await;
-    new.delete(&["vhosts", &world.vhost]).await;
+    new.delete_vhost(&world.vhost).await;
     world.leave().await;
 }
 

@@ -182,7 +182,7 @@ async fn unrelated_broker_events_trigger_no_read() {
     let other = format!("{vhost}-other");
     alice.create_vhost(&other).await;
     alice.put(&["queues", &other, "orders.queue"], json!({"durable": true})).await;
-    alice.delete(&["vhosts", &other]).await;
+    alice.delete_vhost(&other).await;
     assert!(scene.looks() <= before + 2, "{} looks for 120 changes", scene.looks() - before);
     // Events are ordered, so all earlier ones were processed once this drift is repaired.
     alice.delete(&["queues", &vhost, "orders.queue.dlq"]).await;

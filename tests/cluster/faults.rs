@@ -154,7 +154,7 @@ async fn missing_secret_or_key_is_reported_until_it_exists() {
 #[tokio::test]
 async fn missing_vhost_is_awaited_and_never_created() {
     let mut world = World::new("vhost").await;
-    world.broker.delete(&["vhosts", &world.vhost]).await;
+    world.broker.delete_vhost(&world.vhost).await;
     world.start();
     world.create(world.manifest("orders", json!({}))).await;
     let pipeline = world.until_stalled("orders", "VhostNotFound").await;
@@ -164,7 +164,7 @@ async fn missing_vhost_is_awaited_and_never_created() {
     world.let_in(&world.broker).await;
     world.ready("orders").await;
     // A vhost that is deleted later is not recreated either.
-    world.broker.delete(&["vhosts", &world.vhost]).await;
+    world.broker.delete_vhost(&world.vhost).await;
     world.until_reason("orders", "VhostNotFound").await;
     let (status, _) = world.broker.call(Method::GET, &["vhosts", &world.vhost], json!(null)).await;
     assert_eq!(status, 404);
@@ -314,7 +314,7 @@ async fn another_broker_behind_the_same_secret_is_not_written_to() {
     world.patch("orders", json!({"metadata": {"annotations": {"redrive.dev/accept-broker": id}}})).await;
     world.ready("orders").await;
     assert_eq!(other.names("queues", &world.vhost).await, wanted);
-    other.delete(&["vhosts", &world.vhost]).await;
+    other.delete_vhost(&world.vhost).await;
     other.delete(&["users", &world.namespace]).await;
     world.leave().await;
 }
@@ -334,7 +334,7 @@ async fn new_pipeline_is_declared_on_the_secrets_current_broker() {
     world.create_ready("bills", json!({})).await;
     assert!(other.exists("queues", &world.vhost, "bills.queue").await);
     assert!(!world.broker.exists("queues", &world.vhost, "bills.queue").await);
-    other.delete(&["vhosts", &world.vhost]).await;
+    other.delete_vhost(&world.vhost).await;
     other.delete(&["users", &world.namespace]).await;
     world.leave().await;
 }

@@ -93,7 +93,7 @@ async fn install_waits_for_a_user_and_a_vhost_that_another_operator_creates() {
     let mut world = World::new("helm-late").await;
     world.settings.poll_interval = OperatorSettings::default().poll_interval;
     world.broker.delete(&["users", &world.namespace]).await;
-    world.broker.delete(&["vhosts", &world.vhost]).await;
+    world.broker.delete_vhost(&world.vhost).await;
     world.start();
     let provision = async {
         world.until_reason("orders", "Unauthorized").await;

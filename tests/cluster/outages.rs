@@ -89,7 +89,7 @@ async fn deletion_on_a_changed_broker_suggests_the_release_annotation() {
     world.patch("orders", json!({"metadata": {"annotations": {"redrive.dev/release": "true"}}})).await;
     world.until_gone("orders").await;
     assert!(world.broker.exists("queues", &world.vhost, DLQ).await);
-    other.delete(&["vhosts", &world.vhost]).await;
+    other.delete_vhost(&world.vhost).await;
     other.delete(&["users", &world.namespace]).await;
     world.leave().await;
 }

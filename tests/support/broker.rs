@@ -22,10 +22,10 @@ use redrive_brokers::address_guard::AddressGuard;
 use redrive_brokers::rabbitmq::connection::EndpointParts;
 use redrive_brokers::rabbitmq::{Endpoint, Management, amqp};
 pub use redrive_testkit::patience::PATIENCE;
-use redrive_testkit::{patience, three_nodes};
+use redrive_testkit::{patience, three_nodes, vhosts};
 use redrive_topology::model::{ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType};
-use reqwest::Url;
-use serde_json::{Value, json};
+use reqwest::{Method, Url};
+use serde_json::Value;
 
 /// The RabbitMQ series that the contract tests run against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -136,9 +136,10 @@ pub async fn in_vhost<F: Future<Output = ()>>(version: Version, name: &str, test
     let name = format!("{name}-{}-{count}", std::process::id());
     // Connections are not pooled, because the broker may close an idle one just as it is reused.
     let client = reqwest::Client::builder().pool_max_idle_per_host(0).build().unwrap();
-    let (status, _) =
-        raw(&client, version, "PUT", &format!("/api/vhosts/{}", encode(&name)), Some(json!({}))).await;
-    assert_eq!(status, 201, "can't create the vhost {name}");
+    let path = format!("/api/vhosts/{}", encode(&name));
+    let vhost_request = |method: Method| request(&client, version, method.as_str(), &path);
+    vhosts::create(&vhost_request).await;
+    version.await_declarations().await;
     let outcome = AssertUnwindSafe(async {
         let (connection, channel) = open_channel(version, &name).await;
         let management = version.management();
@@ -149,7 +150,7 @@ pub async fn in_vhost<F: Future<Output = ()>>(version: Version, name: &str, test
     .catch_unwind()
     .await;
     // The result is ignored: with many queues, the broker closes the connection before the deletion ends.
-    let _ = request(&client, version, "DELETE", &format!("/api/vhosts/{}", encode(&name))).send().await;
+    let _ = vhost_request(Method::DELETE).send().await;
     if let Err(panic) = outcome {
         std::panic::resume_unwind(panic);
     }

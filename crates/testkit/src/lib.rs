@@ -37,5 +37,7 @@ pub mod test_cluster;
 pub mod three_nodes;
 #[cfg(feature = "io")]
 pub mod tls_listener;
+#[cfg(feature = "io")]
+pub mod vhosts;
 pub mod ways;
 pub mod world;

@@ -51,6 +51,6 @@ async fn the_operator_notices_a_proxy_that_begins_to_decode() {
     world.proxy.heal();
     world.ready("orders").await;
     world.stop().await;
-    world.broker.delete(&["vhosts", &vhost]).await;
+    world.broker.delete_vhost(&vhost).await;
     world.leave().await;
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use reqwest::{Client, Method, StatusCode, Url};
+use redrive_testkit::{three_nodes, vhosts};
+use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde_json::{Value, json};
 
 use super::{eventually, variable};
@@ -51,6 +52,13 @@ impl Broker {
         self.call_with(method, path, "?disable_stats=true", body).await
     }
 
+    fn request(&self, method: Method, path: &[&str], query: &str) -> RequestBuilder {
+        let path: Vec<String> =
+            path.iter().map(|name| utf8_percent_encode(name, NON_ALPHANUMERIC).to_string()).collect();
+        let url = format!("http://{}/api/{}{query}", self.address, path.join("/"));
+        self.http.request(method, url).basic_auth(&self.user, Some(&self.password))
+    }
+
     async fn call_with(
         &self,
         method: Method,
@@ -58,18 +66,15 @@ impl Broker {
         query: &str,
         body: Value,
     ) -> (StatusCode, Value) {
-        let path: Vec<String> =
-            path.iter().map(|name| utf8_percent_encode(name, NON_ALPHANUMERIC).to_string()).collect();
-        let url = format!("http://{}/api/{}{query}", self.address, path.join("/"));
         let is_declaration =
-            method != Method::GET && path.last().is_none_or(|last| last != "publish" && last != "get");
-        let mut request = self.http.request(method, url).basic_auth(&self.user, Some(&self.password));
+            method != Method::GET && path.last().is_none_or(|&last| last != "publish" && last != "get");
+        let mut request = self.request(method, path, query);
         if !body.is_null() {
             request = request.json(&body);
         }
         let answer = request.send().await.unwrap();
         if is_declaration {
-            redrive_testkit::three_nodes::await_declarations(&self.address).await;
+            three_nodes::await_declarations(&self.address).await;
         }
         let status = answer.status();
         (status, serde_json::from_slice(&answer.bytes().await.unwrap()).unwrap_or_default())
@@ -99,8 +104,15 @@ impl Broker {
 
     /// Creates a vhost and grants the administrator all permissions in it.
     pub(crate) async fn create_vhost(&self, vhost: &str) {
-        self.put(&["vhosts", vhost], json!({})).await;
+        vhosts::create(&|method| self.request(method, &["vhosts", vhost], "")).await;
+        three_nodes::await_declarations(&self.address).await;
         self.grant(vhost, &self.user, ".*").await;
+    }
+
+    /// Deletes a vhost, if it exists.
+    pub(crate) async fn delete_vhost(&self, vhost: &str) {
+        vhosts::delete(&|method| self.request(method, &["vhosts", vhost], "")).await;
+        three_nodes::await_declarations(&self.address).await;
     }
 
     /// Lets a user read and write all of a vhost, and configure what the pattern matches.

@@ -393,9 +393,8 @@ impl World {
             }
         }
         kubernetes::delete_namespace(&self.client, &self.namespace).await;
-        for path in [["vhosts", &self.vhost], ["users", &self.namespace]] {
-            let _ = self.broker.call(reqwest::Method::DELETE, &path, Value::Null).await;
-        }
+        self.broker.delete_vhost(&self.vhost).await;
+        self.broker.call(reqwest::Method::DELETE, &["users", &self.namespace], Value::Null).await;
     }
 }
 

@@ -3,7 +3,7 @@
 use redrive_brokers::address_guard::AddressGuard;
 use redrive_brokers::rabbitmq::connection::EndpointParts;
 use redrive_brokers::rabbitmq::{Endpoint, Management};
-use reqwest::{Method, Url};
+use reqwest::{Method, RequestBuilder, Url};
 
 /// A broker that the tests may do anything to, in vhosts of their own.
 #[derive(Clone, Debug)]
@@ -66,12 +66,17 @@ impl Broker {
         format!("amqp://{user}:{password}@{}/{vhost}", self.endpoint.amqp)
     }
 
+    /// An administrator's request for a path below `/api`.
+    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        let credentials = &self.endpoint.credentials;
+        reqwest::Client::new()
+            .request(method, format!("{}/api/{path}", self.endpoint.base_url()))
+            .basic_auth(&credentials.username, Some(&credentials.password))
+    }
+
     /// Sends a management API request that Redrive's client doesn't offer. Returns the HTTP status.
     pub(crate) async fn call(&self, method: Method, path: &str, body: Option<serde_json::Value>) -> u16 {
-        let credentials = &self.endpoint.credentials;
-        let mut call = reqwest::Client::new()
-            .request(method, format!("{}/api/{path}", self.endpoint.base_url()))
-            .basic_auth(&credentials.username, Some(&credentials.password));
+        let mut call = self.request(method, path);
         if let Some(body) = body {
             call = call.json(&body);
         }

@@ -25,6 +25,7 @@ use redrive_brokers::rabbitmq::{Management, amqp};
 use redrive_resources::RetryPipelineSpec;
 pub(crate) use redrive_testkit::full::full;
 pub(crate) use redrive_testkit::patience::{PATIENCE, eventually, eventually_within};
+use redrive_testkit::vhosts;
 use redrive_topology::model::Binding;
 use redrive_topology::spec::Identity;
 use redrive_topology::validate::{Pipeline, check_broker, validate};
@@ -252,15 +253,15 @@ async fn report(broker: &Broker, vhost: &str, management: &Management) {
 
 /// Makes a vhost that the administrator may use.
 async fn make_vhost(broker: &Broker, vhost: &str) {
-    let status = broker.call(Method::PUT, &format!("vhosts/{vhost}"), Some(json!({}))).await;
-    assert_eq!(status, 201, "the vhost {vhost} is new");
+    vhosts::create(&|method| broker.request(method, &format!("vhosts/{vhost}"))).await;
     let user = &broker.endpoint.credentials.username;
     let all = json!({"configure": ".*", "write": ".*", "read": ".*"});
     broker.call(Method::PUT, &format!("permissions/{vhost}/{user}"), Some(all)).await;
 }
 
 async fn delete_vhost(broker: &Broker, vhost: &str) {
-    broker.call(Method::DELETE, &format!("vhosts/{vhost}"), None).await;
+    // No test uses the name again, so it does no harm if the broker aborts a slow deletion.
+    let _ = broker.request(Method::DELETE, &format!("vhosts/{vhost}")).send().await;
 }
 
 /// Runs cleanup for `drop` on a separate runtime, because the test's runtime may be shutting down.

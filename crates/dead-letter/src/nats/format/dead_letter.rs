@@ -161,6 +161,7 @@ fn to_stored_name(name: &str) -> Cow<'_, str> {
 /// `None` for a header that only the copy has.
 fn to_original_name(stored: &str) -> Option<String> {
     match stored.strip_prefix(RENAMED_PREFIX) {
+        Some("") => None,
         Some(renamed) => Some(renamed.replacen('_', "-", 1)),
         None => (!is_reserved_name(stored)).then(|| stored.to_owned()),
     }

@@ -11,7 +11,7 @@ use redrive_replay::engine::Tag;
 use redrive_topology::read_safety::{ReadFacts, ReaderOptions};
 use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tracing::Instrument;
 
 use super::channels::Channels;
@@ -35,6 +35,10 @@ use crate::rabbitmq::{Management, ReadingConnection, amqp, convert};
 
 /// The timeout for closing a connection gracefully. After it the connection is dropped.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a commit on a closed channel delays its error. [`listen`] ends the session within that time, with the
+/// broker's reason, which the error may lack. The run goes on as soon as it has.
+const CHANNEL_REPORT_WAIT: Duration = Duration::from_secs(5);
 
 const ACCESS_REFUSED: u16 = 403;
 const NOT_FOUND: u16 = 404;
@@ -202,6 +206,9 @@ impl TransferSession for Session {
         Box::pin(async move {
             let ReplayedQueue { endpoint, vhost, .. } = &self.settings.from;
             let flushed = self.channels.commit().await;
+            if flushed.is_err() && self.reading.status().connected() {
+                sleep(CHANNEL_REPORT_WAIT).await;
+            }
             flushed.map_err(|error| amqp::classify_error(endpoint, vhost, "acknowledge messages", error))?;
             if requeues.is_empty() {
                 return Ok(());

@@ -66,6 +66,7 @@ impl<'a> Driver<'a> {
                     "the broker has requeued the messages after its consumer timeout of {timeout:?}: the replay continues, \
                      and holds them for half that time"
                 );
+                self.close_session();
                 self.step([
                     EngineEvent::ConsumerTimeout(timeout),
                     EngineEvent::Lost,

@@ -20,10 +20,15 @@ use crate::support::replays::{DLQ, SOURCE, moved};
 use crate::support::world::{World, describe, inventory};
 use crate::support::{eventually, kubernetes};
 
-/// A file that the release `commit` produced on this broker version.
-fn stored(commit: &str, version: &str, file: &str) -> String {
+/// A file that the release `commit` has produced.
+fn recorded(commit: &str, file: &str) -> String {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit);
-    std::fs::read_to_string(folder.join(format!("rabbitmq-{version}")).join(file)).unwrap()
+    std::fs::read_to_string(folder.join(file)).unwrap()
+}
+
+/// As [`recorded`], on this version of the broker.
+fn stored(commit: &str, version: &str, file: &str) -> String {
+    recorded(commit, &format!("rabbitmq-{version}/{file}"))
 }
 
 /// Later exports from RabbitMQ 4.3 lack the internal exchanges that their bindings name. Other exports have them.
@@ -255,32 +260,70 @@ fn assert_kept(released: &Value, output: &Value, path: &str, varying: &[&str]) {
 }
 
 #[tokio::test]
-async fn dead_letters_of_f263f3a_keep_their_outputs_and_their_planned_replay_starts() {
+async fn status_keeps_the_fields_of_7f8b5ca() {
+    let mut world = World::for_replays("released-status").await;
+    world.start();
+    world.create_ready("orders", json!({})).await;
+    let released: Value = serde_json::from_str(&recorded("7f8b5ca", "status.json")).unwrap();
+    let fields = released["queues"][0].as_object().unwrap();
+    let uri = format!("http://{}@{}", world.broker.user, world.broker.address);
+    let status = ["status", "--broker", &uri, "--vhost", &world.vhost, "-o", "json"];
+    eventually("the dead-letter queue has each released field, with its type", async || {
+        let (_, output, _) = run(&status, &[("REDRIVE_BROKER_PASSWORD", &world.broker.password)]).await;
+        let output: Value = serde_json::from_str(&output).unwrap();
+        assert!(output["omissions"].is_array());
+        let queue = &output["queues"][0];
+        let is_kept = fields.iter().all(|(name, value)| discriminant(value) == discriminant(&queue[name]));
+        is_kept.then_some(()).ok_or_else(|| queue.to_string())
+    })
+    .await;
+    world.leave().await;
+}
+
+/// Parses YAML or JSON, with the test's namespace in place of the recorded one.
+fn parse_in(world: &World, text: &str) -> Value {
+    serde_yaml::from_str(&text.replace("released-43", &world.namespace)).unwrap()
+}
+
+/// The pipeline `none` with the dead letters that `commit` has exported, and their lines. No operator runs yet.
+async fn with_dead_letters(commit: &str) -> (World, Vec<Value>) {
     let mut world = World::for_replays("released-replay").await;
-    let namespace = world.namespace.clone();
-    let parse = |text: &str| serde_yaml::from_str::<Value>(&text.replace("released-43", &namespace)).unwrap();
-    let pipeline = parse(include_str!("../released/f263f3a/pipeline-with-replays.yaml"));
-    restore(&mut world, "f263f3a", "43", vec![pipeline]).await;
-    let exported: Vec<Value> = include_str!("../released/f263f3a/export.jsonl").lines().map(parse).collect();
-    let dead_letters = exported.iter().map(|line| {
-        BasicProperties::default()
+    let pipeline = parse_in(&world, &recorded(commit, "pipeline-with-replays.yaml"));
+    restore(&mut world, commit, "43", vec![pipeline]).await;
+    let exported =
+        Vec::from_iter(recorded(commit, "export.jsonl").lines().map(|line| parse_in(&world, line)));
+    // The pipeline's own dead-letter exchange is internal.
+    world.broker.bind(&world.vhost, "amq.direct", "q", "none.queue.dlq", "k").await;
+    let wire = Wire::open(&world).await;
+    for line in &exported {
+        let properties = BasicProperties::default()
             .with_content_type("text/plain".into())
             .with_delivery_mode(2)
             .with_message_id(line["properties"]["messageId"].as_str().unwrap().into())
-            .with_headers(to_table(&line["headers"]))
-    });
-    // The pipeline's own dead-letter exchange is internal.
-    world.broker.bind(&world.vhost, "amq.direct", "q", "none.queue.dlq", "k").await;
-    Wire::open(&world).await.publish("amq.direct", "k", dead_letters.collect()).await;
+            .with_headers(to_table(&line["headers"]));
+        let body = line["body"].as_str().unwrap();
+        wire.publish_with_body("amq.direct", "k", vec![properties], body.as_bytes()).await;
+    }
     world.broker.unbind(&world.vhost, "amq.direct", "q", "none.queue.dlq").await;
+    (world, exported)
+}
 
-    let (code, report, error) = run(&["inspect", "none", "-n", &namespace, "-o", "json"], &[]).await;
+#[rstest]
+#[tokio::test]
+async fn released_dead_letters_keep_their_outputs(#[values("f263f3a", "7f8b5ca")] commit: &str) {
+    let (world, exported) = with_dead_letters(commit).await;
+    let parse = |text: &str| parse_in(&world, text);
+    let (code, report, error) = run(&["inspect", "none", "-n", &world.namespace, "-o", "json"], &[]).await;
     assert_eq!(code, 0, "{error}");
-    let mut released = parse(include_str!("../released/f263f3a/inspect.json"));
-    // That release dates a cause from the failure after the replay.
-    released["causes"][0]["firstFailure"] = json!("2026-12-28T06:25:28Z");
+    let mut released = parse(&recorded(commit, "inspect.json"));
+    if commit == "f263f3a" {
+        // That release dates a cause from the failure after the replay.
+        released["causes"][0]["firstFailure"] = json!("2026-12-28T06:25:28Z");
+    }
     let age = "/counts/2/values/0/value";
-    assert_kept(&released, &parse(&report), "", &[age]);
+    // A fingerprint covers the exchange, which is another one here.
+    let [first, second, third] = ["/oldest/0/fingerprint", "/oldest/1/fingerprint", "/oldest/2/fingerprint"];
+    assert_kept(&released, &parse(&report), "", &[age, "/causes/0/activity", first, second, third]);
 
     let broker = &world.broker;
     let uri = format!("http://{}@{}", broker.user, broker.address);
@@ -297,13 +340,17 @@ async fn dead_letters_of_f263f3a_keep_their_outputs_and_their_planned_replay_sta
     ];
     let (code, lines, error) = run(&export, &[("REDRIVE_BROKER_PASSWORD", &broker.password)]).await;
     assert_eq!((code, lines.lines().count()), (0, 3), "{error}");
-    let varying =
-        ["/exchange", "/body", "/bodyBytes", "/headers/x-acquired-count", "/headers/x-delivery-count"];
+    let varying = ["/exchange", "/fingerprint", "/headers/x-acquired-count", "/headers/x-delivery-count"];
     for (released, line) in exported.iter().zip(lines.lines()) {
         assert_kept(released, &parse(line), "", &varying);
     }
+    world.leave().await;
+}
 
-    let mut planned = parse(include_str!("../released/f263f3a/planned-replay.yaml"));
+#[tokio::test]
+async fn planned_replay_of_f263f3a_starts() {
+    let (mut world, _) = with_dead_letters("f263f3a").await;
+    let mut planned = parse_in(&world, &recorded("f263f3a", "planned-replay.yaml"));
     planned["spec"].as_object_mut().unwrap().remove("requestedBy");
     world.replay("planned", planned["spec"].take()).await;
     let status = Patch::Merge(json!({"status": planned["status"]}));

@@ -40,13 +40,15 @@ async fn until_survey_is_refused(world: &World, why: &str) {
 async fn auto_delete_dlq_is_reported_and_never_read() {
     let mut world = external("auto-delete", json!({"durable": true, "auto_delete": true})).await;
     world.start();
-    let ready = message(&world.ready("orders").await, "Ready");
+    let pipeline = world.ready("orders").await;
+    let ready = message(&pipeline, "Ready");
+    let unreadable = pipeline.status.unwrap().unreadable.unwrap();
     let (code, checked, _) = run(&["check", "orders", "-n", &world.namespace], &[]).await;
     assert_eq!(code, 2);
     until_survey_is_refused(&world, "is auto-delete").await;
     world.replay("r", json!({})).await;
     let replayed = text_of(&world.until_phase("r", "PreflightFailed").await, "Succeeded");
-    for text in [ready, checked, replayed] {
+    for text in [ready, unreadable, checked, replayed] {
         assert!(text.contains("is auto-delete"), "{text}");
     }
     world.until_messages(&[(DLQ, 1)]).await;

@@ -32,8 +32,19 @@ async fn until_exists(world: &World, queue: &str) {
 }
 
 async fn until_reconciled(world: &World) {
-    let is_done = |pipeline: &_| is_ready(pipeline) && verdict(pipeline, "Ready") == "True Reconciled";
-    world.until("orders", "has no queue of before left", is_done).await;
+    eventually("no queue of before is left", async || {
+        let pipeline = world.get("orders").await;
+        if is_ready(&pipeline) && verdict(&pipeline, "Ready") == "True Reconciled" {
+            return Ok(());
+        }
+        // The conditions don't change while messages move, but the depths do.
+        let mut depths = Vec::new();
+        for queue in world.broker.names("queues", &world.vhost).await {
+            depths.push((world.broker.totals(&world.vhost, &queue).await["messages"].as_u64(), queue));
+        }
+        Err(format!("{depths:?}\n{}", describe(&pipeline)))
+    })
+    .await;
 }
 
 /// All messages are in one queue, each once, and no temporary queue is left.

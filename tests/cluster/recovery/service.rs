@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::StreamExt;
+use futures::future::join_all;
+use futures::{FutureExt, StreamExt};
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicRejectOptions};
@@ -20,6 +21,8 @@ const POISON: &str = "poison";
 /// The time between two batches of the producer, and between two polls of an empty queue.
 const INTERVAL: Duration = Duration::from_millis(500);
 const BATCH: usize = 5;
+/// Each poll is a round trip. On a busy machine, one poller falls behind the producer, and a replay then waits.
+const POLLERS: usize = 5;
 
 /// A delivery of a message that recovery has replayed.
 #[derive(Clone, Debug)]
@@ -62,7 +65,10 @@ impl Service {
         let state = Arc::new(Mutex::new(State { is_publishing: true, ..State::default() }));
         let wire = Arc::new(Wire::open(world).await);
         let consumer = match polls {
-            true => tokio::spawn(poll(Wire::open(world).await, state.clone())),
+            true => {
+                let wires = join_all((0..POLLERS).map(|_| Wire::open(world))).await;
+                tokio::spawn(join_all(wires.into_iter().map(|wire| poll(wire, state.clone()))).map(drop))
+            }
             false => tokio::spawn(consume(wire.deliveries(SOURCE).await, state.clone())),
         };
         let producer = tokio::spawn(produce(wire.clone(), state.clone()));

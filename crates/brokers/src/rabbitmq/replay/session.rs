@@ -36,8 +36,8 @@ use crate::rabbitmq::{Management, ReadingConnection, amqp, convert};
 /// The timeout for closing a connection gracefully. After it the connection is dropped.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a commit on a closed channel delays its error. [`listen`] ends the session within that time, with the
-/// broker's reason, which the error may lack. The run goes on as soon as it has.
+/// How long a commit on a closed channel delays its error, which may lack the broker's reason. This lets [`listen`]
+/// report that reason first. The driver reconnects on that report, without waiting for the commit.
 const CHANNEL_REPORT_WAIT: Duration = Duration::from_secs(5);
 
 const ACCESS_REFUSED: u16 = 403;

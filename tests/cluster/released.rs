@@ -285,15 +285,30 @@ fn parse_in(world: &World, text: &str) -> Value {
     serde_yaml::from_str(&text.replace("released-43", &world.namespace)).unwrap()
 }
 
+/// Declares an exchange again, with the bindings of which it is the source.
+async fn set_internal(world: &World, name: &str, is_internal: bool) {
+    let (broker, path) = (&world.broker, ["exchanges", &world.vhost, name]);
+    let mut exchange = broker.get(&path).await;
+    let bindings = broker.get(&["exchanges", &world.vhost, name, "bindings", "source"]).await;
+    exchange["internal"] = json!(is_internal);
+    broker.delete(&path).await;
+    broker.put(&path, exchange).await;
+    for binding in bindings.as_array().unwrap() {
+        let kind = if binding["destination_type"] == "queue" { "q" } else { "e" };
+        let destination = binding["destination"].as_str().unwrap();
+        broker.post(&["bindings", &world.vhost, "e", name, kind, destination], binding.clone()).await;
+    }
+}
+
 /// The pipeline `none` with the dead letters that `commit` has exported, and their lines. No operator runs yet.
 async fn with_dead_letters(commit: &str) -> (World, Vec<Value>) {
     let mut world = World::for_replays("released-replay").await;
     let pipeline = parse_in(&world, &recorded(commit, "pipeline-with-replays.yaml"));
     restore(&mut world, commit, "43", vec![pipeline]).await;
-    let exported =
-        Vec::from_iter(recorded(commit, "export.jsonl").lines().map(|line| parse_in(&world, line)));
-    // The pipeline's own dead-letter exchange is internal.
-    world.broker.bind(&world.vhost, "amq.direct", "q", "none.queue.dlq", "k").await;
+    let exported: Vec<Value> =
+        recorded(commit, "export.jsonl").lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    // A fingerprint covers the exchange, and no client may publish to an internal one.
+    set_internal(&world, "none.queue.dlx", false).await;
     let wire = Wire::open(&world).await;
     for line in &exported {
         let properties = BasicProperties::default()
@@ -302,9 +317,10 @@ async fn with_dead_letters(commit: &str) -> (World, Vec<Value>) {
             .with_message_id(line["properties"]["messageId"].as_str().unwrap().into())
             .with_headers(to_table(&line["headers"]));
         let body = line["body"].as_str().unwrap();
-        wire.publish_with_body("amq.direct", "k", vec![properties], body.as_bytes()).await;
+        wire.publish_with_body("none.queue.dlx", "k", vec![properties], body.as_bytes()).await;
     }
-    world.broker.unbind(&world.vhost, "amq.direct", "q", "none.queue.dlq").await;
+    set_internal(&world, "none.queue.dlx", true).await;
+    world.until_messages(&[("none.queue.dlq", 3)]).await;
     (world, exported)
 }
 
@@ -321,9 +337,7 @@ async fn released_dead_letters_keep_their_outputs(#[values("f263f3a", "7f8b5ca")
         released["causes"][0]["firstFailure"] = json!("2026-12-28T06:25:28Z");
     }
     let age = "/counts/2/values/0/value";
-    // A fingerprint covers the exchange, which is another one here.
-    let [first, second, third] = ["/oldest/0/fingerprint", "/oldest/1/fingerprint", "/oldest/2/fingerprint"];
-    assert_kept(&released, &parse(&report), "", &[age, "/causes/0/activity", first, second, third]);
+    assert_kept(&released, &parse(&report), "", &[age, "/causes/0/activity"]);
 
     let broker = &world.broker;
     let uri = format!("http://{}@{}", broker.user, broker.address);
@@ -340,21 +354,34 @@ async fn released_dead_letters_keep_their_outputs(#[values("f263f3a", "7f8b5ca")
     ];
     let (code, lines, error) = run(&export, &[("REDRIVE_BROKER_PASSWORD", &broker.password)]).await;
     assert_eq!((code, lines.lines().count()), (0, 3), "{error}");
-    let varying = ["/exchange", "/fingerprint", "/headers/x-acquired-count", "/headers/x-delivery-count"];
+    let varying = ["/headers/x-acquired-count", "/headers/x-delivery-count"];
     for (released, line) in exported.iter().zip(lines.lines()) {
-        assert_kept(released, &parse(line), "", &varying);
+        assert_kept(released, &serde_json::from_str(line).unwrap(), "", &varying);
     }
     world.leave().await;
 }
 
+/// Creates the recorded ConfigMap with the messages of an exact plan, for the replay with this `uid`.
+async fn store_fingerprints(world: &World, uid: &str, config_map: &str) {
+    let mut stored = parse_in(world, config_map);
+    stored["metadata"] = json!({"name": format!("redrive-plan-{uid}")});
+    let config_maps = Api::<ConfigMap>::namespaced(world.client.clone(), &world.namespace);
+    config_maps.create(&Default::default(), &serde_json::from_value(stored).unwrap()).await.unwrap();
+}
+
+#[rstest]
 #[tokio::test]
-async fn planned_replay_of_f263f3a_starts() {
-    let (mut world, _) = with_dead_letters("f263f3a").await;
-    let mut planned = parse_in(&world, &recorded("f263f3a", "planned-replay.yaml"));
+async fn released_plan_starts(#[values("f263f3a", "7f8b5ca")] commit: &str) {
+    let (mut world, _) = with_dead_letters(commit).await;
+    let mut planned = parse_in(&world, &recorded(commit, "planned-replay.yaml"));
     planned["spec"].as_object_mut().unwrap().remove("requestedBy");
     world.replay("planned", planned["spec"].take()).await;
     let status = Patch::Merge(json!({"status": planned["status"]}));
-    world.replays().patch_status("planned", &PatchParams::default(), &status).await.unwrap();
+    let replay = world.replays().patch_status("planned", &PatchParams::default(), &status).await.unwrap();
+    if planned["status"]["plan"]["exact"].is_object() {
+        let config_map = recorded(commit, "planned-replay-fingerprints.yaml");
+        store_fingerprints(&world, &replay.uid().unwrap(), &config_map).await;
+    }
     world.start();
     world.edit_replay("planned", json!({"suspend": false})).await;
     let replay = world.until_phase("planned", "Completed").await;
@@ -380,15 +407,12 @@ async fn exact_plan_of_8379fc7_starts_with_its_edit_and_leaves_later_messages() 
     let messages = ["m0", "later", "m1", "m2"].map(message).to_vec();
     wire.publish_with_body("", DLQ, messages, br#"{"tenant":"old"}"#).await;
 
-    let parse = |text| serde_yaml::from_str::<Value>(text).unwrap();
-    let planned = parse(include_str!("../released/8379fc7/planned-edit.yaml"));
+    let planned = parse_in(&world, &recorded("8379fc7", "planned-edit.yaml"));
     world.replay("edited", planned["spec"].clone()).await;
     let status = Patch::Merge(json!({"status": planned["status"]}));
     let replay = world.replays().patch_status("edited", &PatchParams::default(), &status).await.unwrap();
-    let mut stored = parse(include_str!("../released/8379fc7/planned-edit-fingerprints.yaml"));
-    stored["metadata"] = json!({"name": format!("redrive-plan-{}", replay.uid().unwrap())});
-    let config_maps = Api::<ConfigMap>::namespaced(world.client.clone(), &world.namespace);
-    config_maps.create(&Default::default(), &serde_json::from_value(stored).unwrap()).await.unwrap();
+    let config_map = recorded("8379fc7", "planned-edit-fingerprints.yaml");
+    store_fingerprints(&world, &replay.uid().unwrap(), &config_map).await;
 
     world.start();
     world.edit_replay("edited", json!({"suspend": false})).await;

@@ -45,8 +45,10 @@ pub(super) async fn assert_causes(world: &World, name: &str) {
 
 /// Five messages have failed three times each. An AMQP 1.0 client sends no samples.
 pub(super) async fn assert_samples(world: &World, name: &str) {
+    let expected = if name == "amqp10-python" { 0 } else { 15 };
+    world.until_messages(&[(ERRORS, expected)]).await;
     let samples = Wire::open(world).await.drain(ERRORS).await;
-    assert_eq!(samples.len(), if name == "amqp10-python" { 0 } else { 15 });
+    assert_eq!(samples.len() as u64, expected);
     for sample in samples {
         let headers = sample.properties.headers().clone().unwrap();
         assert!(headers.inner().keys().all(|key| key.as_str().starts_with("x-error-")), "{headers:?}");

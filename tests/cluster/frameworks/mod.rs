@@ -261,6 +261,8 @@ async fn check_managed_queue(name: &'static str) {
     publish(&world, &app, name).await;
     until_dead_lettered(&world, &app, 3).await;
     app.stop();
+    // The operator holds the samples while it reads them.
+    world.stop().await;
     assert_causes(&world, name).await;
     assert_samples(&world, name).await;
     world.leave().await;

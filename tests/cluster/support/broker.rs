@@ -86,8 +86,16 @@ impl Broker {
         answer
     }
 
+    /// On a busy machine the broker gives up on starting a quorum queue, and deletes it. The request is then repeated.
     pub(crate) async fn put(&self, path: &[&str], body: Value) {
-        let (status, answer) = self.call(Method::PUT, path, body).await;
+        let (status, answer) = eventually("the broker starts the queue", async || {
+            let (status, answer) = self.call(Method::PUT, path, body.clone()).await;
+            match answer["reason"].as_str().filter(|reason| reason.ends_with("cluster_not_formed")) {
+                Some(reason) => Err(reason.to_owned()),
+                None => Ok((status, answer)),
+            }
+        })
+        .await;
         assert!(status.is_success(), "PUT {path:?}: {status} {answer}");
     }
 

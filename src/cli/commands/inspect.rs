@@ -148,8 +148,8 @@ pub(in crate::cli) enum InspectError {
     NoSuchId { noun: &'static str, id: String, read: u64, gaps: String },
     #[error("none of the {read} {} that were read has the cause {cause}{}", .plural, on_next_line(.gaps))]
     NoSuchCause { plural: &'static str, cause: String, read: u64, gaps: String },
-    #[error("--search: no match among {searched} {}{}", .plural, on_next_line(.gaps))]
-    NoMatch { plural: &'static str, searched: u64, gaps: String },
+    #[error("--search: no match among {searched} {plural}{gaps}{}", on_next_line(.places))]
+    NoMatch { plural: &'static str, searched: u64, gaps: String, places: String },
 }
 
 pub(in crate::cli) fn run(arguments: &InspectArguments) -> CommandOutcome {
@@ -319,7 +319,8 @@ impl InspectArguments {
             return Err(InspectError::NoMatch {
                 plural: report.capabilities.words.messages,
                 searched: report.without_match,
-                gaps: places.to_owned() + &text::not_searched(report),
+                gaps: text::search_caveat(report),
+                places: places.to_owned(),
             });
         }
         Ok(())

@@ -15,7 +15,7 @@ use crate::actions::access::leased_read::mark_count;
 use crate::actions::read::collection::note_label;
 use crate::actions::read::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::actions::read::retry_report::RetryReport;
-use crate::cli::commands::replay::text::{buckets, number, paragraph};
+use crate::cli::commands::replay::text::{buckets, clean, number, paragraph};
 use crate::cli::render::suggested_command::TERMINAL_COLUMNS;
 
 /// The height of the short output, without sample messages.
@@ -248,9 +248,17 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
 /// The answer of a search whose matches have all left the queue.
 pub(super) fn without_match(report: &InspectReport, stories: &str, places: &str) -> String {
     let words = report.capabilities.words;
-    let gaps = if report.search.is_some() { not_searched(report) } else { not_read(report) };
+    let gaps = if report.search.is_some() { String::new() } else { not_read(report) };
     let read = counted(count(report.read), words.message);
-    format!("{}: no match among {read}\n{stories}\n{places}{gaps}", report.queue)
+    format!("{}: no match among {read}{}\n{stories}\n{places}{gaps}", report.queue, search_caveat(report))
+}
+
+/// Ends the sentence that reports no match, so that it does not pass for the result of a complete search.
+pub(super) fn search_caveat(report: &InspectReport) -> String {
+    match report.search.as_ref().map(|search| search.not_searched.as_slice()) {
+        None | Some([]) => String::new(),
+        Some(gaps) => clean(&format!(", but the search has left out {}", gaps.join("; "))),
+    }
 }
 
 pub(super) fn not_read(report: &InspectReport) -> String {
@@ -261,7 +269,7 @@ pub(super) fn not_read(report: &InspectReport) -> String {
     out
 }
 
-pub(super) fn not_searched(report: &InspectReport) -> String {
+fn not_searched(report: &InspectReport) -> String {
     let mut out = String::new();
     for gap in report.search.iter().flat_map(|search| &search.not_searched) {
         paragraph(&mut out, "Not searched: ", gap);

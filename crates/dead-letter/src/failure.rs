@@ -4,7 +4,7 @@
 use std::cell::LazyCell;
 
 use super::broker_rules;
-use super::broker_rules::RecordedFailure;
+use super::broker_rules::{MissingTarget, RecordedFailure};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
 use crate::message::death::{self, Death, Deaths};
 use crate::message::{HeaderValue, Message, to_seconds};
@@ -105,6 +105,12 @@ impl Failure {
     }
 }
 
+/// The work queue of its last replay.
+fn replayed_to(message: &Message) -> Option<String> {
+    let queue = message.properties.header(header::WORK_QUEUE)?.as_text()?;
+    (!queue.is_empty()).then(|| queue.to_owned())
+}
+
 impl<'a> FailureContext<'a> {
     /// Without a row of the user.
     pub fn built_in(queues: &'a PipelineQueues) -> Self {
@@ -120,7 +126,11 @@ impl<'a> FailureContext<'a> {
     /// As [`Self::return_queue`], for a caller that has read [`Failure::queue`].
     pub fn return_queue_after(self, message: &Message, last: Option<String>) -> Option<String> {
         if !message.origin.is_rabbitmq() {
-            return last.filter(|_| broker_rules::missing_target(message, self.frameworks).is_none());
+            return match broker_rules::missing_target(message, self.frameworks) {
+                None => last.or_else(|| replayed_to(message)),
+                Some(MissingTarget::Unrecorded) => replayed_to(message),
+                Some(_) => None,
+            };
         }
         let entries = death::deaths(message).entries;
         let before_delays = || {
@@ -135,7 +145,13 @@ impl<'a> FailureContext<'a> {
                 entries[..=failure].windows(2).all(|pair| routes.may_lead_to(&pair[1], &pair[0]));
             entries[failure].queue.clone().filter(|_| is_one_route)
         };
-        before_delays().or(last)
+        // A replay removes `x-death`. Consumers copy its headers to follow-up messages, which can fail elsewhere.
+        let is_possible = |queue: &String| {
+            let routes = self.queues.routes.as_ref();
+            let possible = routes.and_then(|routes| routes.possible_work_queues(message, None));
+            possible.is_none_or(|all| all.contains(queue))
+        };
+        before_delays().or(last).or_else(|| replayed_to(message).filter(is_possible))
     }
 
     /// Whether inspections and surveys leave out a message, because it belongs to another user of an External queue.

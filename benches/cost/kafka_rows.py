@@ -30,7 +30,8 @@ def filled_topic(binary: str, count: int) -> Iterator[Redrive]:
 
 def replay_and_verify(redrive: Redrive, count: int, moved: int, *selection: str) -> Measurement:
     with replay_target(moved):
-        measurement = redrive.replay(*selection)
+        # The work topic starts empty, so Redrive could not check any key.
+        measurement = redrive.replay("--outdated=include", *selection)
         redrive.inspect(count, replayed=moved)
     return measurement
 
@@ -84,7 +85,7 @@ def measure_plan(redrive: Redrive, expected: str) -> Measurement:
         measurement = measure(command, output.fileno())
         output.seek(0)
         plan = " ".join(output.read().split())
-    if expected not in plan or "it is unknown whether" in plan:
+    if expected not in plan or "can't check" in plan:
         sys.exit(f"the plan has not checked all records, or lacks {expected!r}: {plan}")
     return measurement
 

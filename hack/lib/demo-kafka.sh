@@ -62,7 +62,7 @@ work_through_kafka_incident() {
     wait_until 60 "the five corrected payments" are_charged_once 5
     show_command 0 "${replay[@]}" --dry-run
 
-    narrate "A replay of the five outdated records would charge them twice. They are left out, and then discarded."
+    narrate "Only the last payment of a customer counts. The five outdated records are left out, and then discarded."
     show_command 0 "${replay[@]}" --rate 200 --outdated exclude
     show_command 0 "${replay[@]}" --outdated only --to discard
 

@@ -84,7 +84,8 @@ async fn discard_erases_nothing_and_a_restore_undoes_it() {
     let restore = incident.run("restore archive", 0);
     assert_kafka_words(&(text + &export.err + &restore.out + &restore.err));
     incident.run(&format!("{REPLAY} --search order-5 -y"), 0);
-    let replayed = incident.kafka.records(&incident.work_topic).await;
+    let mut replayed = incident.kafka.records(&incident.work_topic).await;
+    replayed.retain(|record| record.last_header("x-redrive-replayed-to").is_some());
     assert_eq!(
         Vec::from_iter(replayed.iter().map(|record| record.key.as_deref())),
         [Some(&b"customer-5"[..])]
@@ -159,12 +160,13 @@ async fn user_with_two_acls_answers_for_the_ledger_and_the_unknown_facts() {
     let refused = incident.run(&format!("{REPLAY} -y"), 6).err;
     assert_has(&refused, "--ledger-file FILE");
     assert_has(&refused, "kafka-acls.sh");
-    let with_file = format!("{REPLAY} -y --ledger-file {}.ledger.jsonl", incident.dead_letter_topic);
+    let with_file =
+        format!("{REPLAY} -y --outdated include --ledger-file {}.ledger.jsonl", incident.dead_letter_topic);
     assert_has(&incident.run(&with_file, 6).err, "--allow-unknown-settings");
     assert_has(&incident.run_on_terminal(REPLAY, "n\n", 1).err, "Only this machine will know");
-    assert_has(&incident.run_on_terminal(REPLAY, "y\nn\n", 1).err, "Continue anyway?");
+    assert_has(&incident.run_on_terminal(REPLAY, "y\nn\nn\n", 1).err, "Continue anyway?");
     assert_eq!(incident.replayed().await, 0);
-    incident.run_on_terminal(&format!("{REPLAY} --newer-than 1h"), "y\ny\ny\n", 0);
+    incident.run_on_terminal(&format!("{REPLAY} --newer-than 1h"), "y\ny\ny\ny\n", 0);
     incident.run(&format!("{with_file} --allow-unknown-settings"), 0);
     incident.connection = format!("--broker {}", incident.kafka.uri());
     assert_has(&incident.run(&format!("{REPLAY} -y"), 6).err, "lists earlier replays");

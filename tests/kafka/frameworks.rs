@@ -11,6 +11,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::command::{Ended, redrive};
+use crate::outdated::INCOMPLETE;
 use crate::printed::Printed;
 
 const PAYMENTS: usize = 3;
@@ -187,12 +188,37 @@ async fn spring_kafka_gets_each_key_in_order_and_no_outdated_record(#[case] kind
 
     application.set_fault("none");
     kafka.produce(&topic, &[record(("globex", "new"))]).await;
-    let plan = application.run(&[&replay[..], &["--dry-run"]].concat(), 0);
-    assert!(plan.contains("1 of 3 has a newer record"), "{plan}");
-    application.run(&[&replay[..], &["--outdated=exclude"]].concat(), 0);
+    application.run(&replay, INCOMPLETE);
 
     application.wait_for_charges().await;
     assert_eq!(application.lines("attempts-none"), ["1 globex new", "1 acme first", "1 acme second"]);
+}
+
+/// The first record has a field that the consumer's class lacks, and the second can't be deserialized.
+#[tokio::test]
+#[ignore = "make frameworks"]
+async fn spring_kafka_with_json_gets_the_records_that_have_failed() {
+    let kafka = Kafka::connect();
+    let topic = kafka.name("payments");
+    kafka.create_topic(&topic, 1, &[]).await;
+    let values = [r#"{"id":"first","total":9,"discount":2}"#, r#"{"id":"second","total":"nine"}"#];
+    let records = [TestRecord::new(values[0]).key("acme"), TestRecord::new(values[1]).key("globex")];
+    kafka.produce(&topic, &records).await;
+    let mut application = Application::start("json", kafka.clone(), &topic);
+    application.wait_for_dead_letters(2).await;
+    let dead_letters = kafka.records(&application.dead_letter_topic).await;
+    assert!(dead_letters.iter().all(|record| !values.contains(&record.text().as_str())));
+    application.run(&["inspect", "--search=nine"], 0);
+
+    application.set_fault("none");
+    application.run(&["replay", "--yes", "--newer-than=1h"], FAILED_AGAIN);
+
+    let copies = kafka.records(&topic).await.split_off(2);
+    let mut replayed = Vec::from_iter(copies.iter().map(TestRecord::text));
+    replayed.sort();
+    assert_eq!(replayed, values);
+    assert!(copies.iter().all(|record| record.last_header("__TypeId__").is_none()));
+    assert_eq!(application.lines("attempts-none"), ["0 acme first"]);
 }
 
 #[tokio::test]

@@ -27,6 +27,8 @@ pub(crate) struct Incident {
     pub(crate) connection: String,
 }
 
+const ORDERS: usize = 6;
+
 impl Incident {
     /// Orders 0 to 3 have timed out two hours ago, and orders 4 and 5 have just been found invalid.
     pub(crate) async fn new() -> Self {
@@ -37,10 +39,14 @@ impl Incident {
         kafka.create_topic(&dead_letter_topic, 2, &[]).await;
         let group = kafka.name("billing");
         let earlier = jiff::Timestamp::now().as_millisecond() - 7_200_000;
-        let records = Vec::from_iter((0..6).map(|number| {
-            let record = TestRecord::new(format!(r#"{{"order":"order-{number}"}}"#))
+        let records = Vec::from_iter((0..ORDERS as i32).map(|number| {
+            TestRecord::new(format!(r#"{{"order":"order-{number}"}}"#))
                 .key(format!("customer-{number}"))
-                .partition(number % 2);
+                .partition(number % 2)
+        }));
+        kafka.produce(&work_topic, &records).await;
+        let records = Vec::from_iter(records.into_iter().zip(0..).map(|(record, number)| {
+            let record = TestRecord { offset: number / 2, ..record };
             if number < 4 {
                 TestRecord { timestamp: Some(earlier), ..record }.failed_in_spring(
                     &work_topic,
@@ -100,7 +106,7 @@ impl Incident {
     }
 
     pub(crate) async fn replayed(&self) -> usize {
-        self.kafka.records(&self.work_topic).await.len()
+        self.kafka.records(&self.work_topic).await.len() - ORDERS
     }
 }
 

@@ -1,6 +1,7 @@
 //! A work topic and its dead-letter topic, with the commands that one user runs on them.
 
 use std::process::Command;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use redrive_testkit::kafka::{Kafka, Listener, TestRecord, User};
 use tempfile::{NamedTempFile, TempDir};
@@ -21,12 +22,21 @@ pub(crate) struct Orders {
     /// The working directory of the commands.
     pub(crate) directory: TempDir,
     login: Option<NamedTempFile>,
+    /// Whether replays include outdated records, so that dead letters need no record in the work topic.
+    are_events: bool,
+    /// For the next dead letter without such a record.
+    next_offset: AtomicI64,
 }
 
 impl Orders {
     /// The work topic has four partitions and `configs`. The dead-letter topic has one partition, as with Spring.
     pub(crate) async fn create(configs: &[(&str, &str)]) -> Self {
         Self::create_on(Kafka::connect(), configs).await
+    }
+
+    /// As [`Self::create`], and replays have no setting for outdated records.
+    pub(crate) async fn undecided(configs: &[(&str, &str)]) -> Self {
+        Self { are_events: false, ..Self::create(configs).await }
     }
 
     pub(crate) async fn create_on(kafka: Kafka, configs: &[(&str, &str)]) -> Self {
@@ -39,6 +49,8 @@ impl Orders {
             billing: kafka.name("billing"),
             directory: TempDir::new().unwrap(),
             login: None,
+            are_events: true,
+            next_offset: AtomicI64::new(0),
             kafka,
             topic,
             dlt,
@@ -59,7 +71,8 @@ impl Orders {
 
     /// The key equals the body.
     pub(crate) fn failed(&self, body: &str) -> TestRecord {
-        self.failed_in(&self.billing, TestRecord::new(body).key(body))
+        let offset = self.next_offset.fetch_add(1, Ordering::Relaxed);
+        self.failed_in(&self.billing, TestRecord { offset, ..TestRecord::new(body).key(body) })
     }
 
     pub(crate) async fn dead_letter(&self, bodies: &[&str]) {
@@ -83,6 +96,7 @@ impl Orders {
                 .arg("--client-config")
                 .arg(file.path()),
         };
+        command.args((name == "replay" && self.are_events).then_some("--outdated=include"));
         keep_files_in(&mut command, &self.directory);
         command
     }

@@ -1,5 +1,6 @@
 //! Dead letters whose key has a newer record, and the order of a key's records.
 
+mod evidence;
 mod writers;
 
 use std::process::{Command, Stdio};
@@ -12,6 +13,9 @@ use crate::command::{keep_files_in, redrive};
 use crate::orders::{Orders, UNATTENDED};
 use crate::plain_console::Console;
 use crate::printed::Printed;
+
+/// The exit code of a replay that has left selected records behind.
+pub(crate) const INCOMPLETE: i32 = 3;
 
 /// The key is the part before `=`. Without a value after it, the record is a tombstone.
 fn to_record(text: &str) -> TestRecord {
@@ -49,7 +53,7 @@ impl Orders {
 
 /// The dead letters of `moved` and `deleted` are outdated. The other three are not.
 async fn customers(configs: &[(&str, &str)]) -> Orders {
-    let orders = Orders::create(configs).await;
+    let orders = Orders::undecided(configs).await;
     orders.handle(&["moved=a!", "deleted=a!", "twice=a!", "once=old", "once=a!"]).await;
     orders.handle(&["moved=b", "deleted=", "twice=b!"]).await;
     orders
@@ -59,17 +63,35 @@ const CURRENT: [&str; 3] = ["twice=a!", "once=a!", "twice=b!"];
 
 fn find_command(printed: &Printed, selector: &str) -> Command {
     let joined = printed.out.replace("\\\n", "");
-    let line = joined.lines().find(|line| line.contains(selector)).expect("a suggested command");
+    let line = joined
+        .lines()
+        .find(|line| line.starts_with("  redrive ") && line.contains(selector))
+        .expect("a suggested command");
     redrive(&Vec::from_iter(line.split_whitespace().skip(1)))
 }
 
+fn run_suggested(orders: &Orders, printed: &Printed, selector: &str) -> Printed {
+    let mut command = find_command(printed, selector);
+    Printed::of(keep_files_in(&mut command, &orders.directory).arg("--yes"))
+}
+
 #[tokio::test]
-async fn plan_reads_work_topics_records_and_its_two_commands_settle_the_topic() {
+async fn default_replay_holds_outdated_records_until_the_user_includes_them() {
+    let orders = customers(&[]).await;
+
+    let held = orders.replay(&[]).ends_with(INCOMPLETE).has("2 of 5 stay").lacks("--to discard");
+    assert_eq!(orders.copies().await, CURRENT);
+
+    run_suggested(&orders, &held, "--outdated include").succeeds();
+    assert_eq!(orders.copies().await[CURRENT.len()..], ["moved=a!", "deleted=a!"]);
+}
+
+#[tokio::test]
+async fn plan_offers_to_discard_outdated_records_once_they_are_states() {
     let orders = customers(&[]).await;
 
     let plan = orders
         .plan(&[])
-        .has("2 of 5 have a newer record with their key")
         .has(r#"0:0 (key "moved") precedes the record at offset 5"#)
         .has(r#"0:1 (key "deleted") precedes the tombstone at offset 6"#);
     orders
@@ -78,18 +100,15 @@ async fn plan_reads_work_topics_records_and_its_two_commands_settle_the_topic() 
         .has("Superseded")
         .has("tombstone at offset 6");
 
-    for (selector, left) in [("--outdated exclude", 2), ("--outdated only", 0)] {
-        let mut command = find_command(&plan, selector);
-        keep_files_in(&mut command, &orders.directory);
-        Printed::of(command.arg("--yes")).succeeds().lacks("overwrite");
-        assert_eq!(orders.count(&[]), left);
-    }
-    assert_eq!(orders.copies().await, CURRENT);
+    let others = run_suggested(&orders, &plan, "--outdated exclude").succeeds().lacks("overwrite");
+    assert_eq!(orders.count(&[]), 2);
+    run_suggested(&orders, &others, "--outdated only").succeeds();
+    assert_eq!((orders.count(&[]), orders.copies().await), (0, CURRENT.map(str::to_owned).into()));
 }
 
 #[tokio::test]
 async fn plan_has_no_warning_if_the_later_records_have_failed_or_were_aborted() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["twice=a!", "twice=b!", "aborted=a!", "discarded=a!", "discarded=b!"]).await;
     orders.kafka.produce_in_transaction(&orders.topic, &[to_record("aborted=b")], Transaction::Abort).await;
     orders.run("replay", &["--message-id=0:4", "--to=discard", "--yes", "--no-archive"]).succeeds();
@@ -99,14 +118,14 @@ async fn plan_has_no_warning_if_the_later_records_have_failed_or_were_aborted() 
 
 #[tokio::test]
 async fn successor_outdates_a_record_only_while_its_replay_has_not_failed() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["k=a!", "k=b!"]).await;
 
     orders
         .replay(&["--message-id=0:1"])
         .succeeds()
         .has("leaves an earlier dead letter with the same key behind");
-    orders.plan(&[]).has("1 of 1 has a newer record with its key");
+    orders.plan(&[]).has("The key of 1 has a newer record");
 
     orders.fail_from(2, |_| true).await;
     orders.plan(&[]).lacks("newer record");
@@ -114,7 +133,7 @@ async fn successor_outdates_a_record_only_while_its_replay_has_not_failed() {
 
 #[tokio::test]
 async fn record_that_has_failed_a_test_keeps_its_place_before_its_successors() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["k=a!", "k=b!", "k=c!"]).await;
     orders.replay(&["--limit=1"]).succeeds();
     orders.fail_from(3, |_| true).await;
@@ -129,7 +148,7 @@ async fn record_that_has_failed_a_test_keeps_its_place_before_its_successors() {
 
 #[tokio::test]
 async fn search_with_a_limit_takes_the_earliest_record_of_a_key() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["k=a!", "k=b!"]).await;
     orders.replay(&["--limit=1"]).succeeds();
     orders.fail_from(2, |_| true).await;
@@ -141,7 +160,7 @@ async fn search_with_a_limit_takes_the_earliest_record_of_a_key() {
 
 #[tokio::test]
 async fn records_of_a_writer_without_offsets_keep_the_order_of_their_first_arrival() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     let fail = async |records: Vec<TestRecord>| {
         let letters =
             records.into_iter().map(|record| record.header("x-error-message", "no answer").partition(0));
@@ -149,17 +168,23 @@ async fn records_of_a_writer_without_offsets_keep_the_order_of_their_first_arriv
     };
     let to = format!("--to=topic:{}", orders.topic);
     fail(["k=a", "k=b"].map(to_record).into()).await;
-    orders.replay(&[&to, "--allow-unknown-settings", "--limit=1"]).succeeds();
+    orders
+        .replay(&[&to, "--allow-unknown-settings"])
+        .ends_with(INCOMPLETE)
+        .has("2 without a recorded offset");
+    orders.replay(&[&to, "--allow-unknown-settings", "--outdated=include", "--limit=1"]).succeeds();
     fail(orders.kafka.records(&orders.topic).await).await;
 
-    orders.replay(&[&to, "--allow-unknown-settings"]).succeeds().has("2 without a recorded offset");
+    // The record that has failed again needs no target, because its replay has named its work topic.
+    orders.plan(&["--outdated=include", "--message-id=0:2"]);
+    orders.replay(&[&to, "--allow-unknown-settings", "--outdated=include"]).succeeds();
 
     assert_eq!(orders.replayed().await, ["k=a", "k=a", "k=b"]);
 }
 
 #[tokio::test]
 async fn named_record_of_a_large_topic_is_compared_with_the_other_dead_letters() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["k=a!", "k=b!", "moved=a!", "moved=b"]).await;
     orders.dead_letter(&["other"; 2_100]).await;
 
@@ -170,7 +195,7 @@ async fn named_record_of_a_large_topic_is_compared_with_the_other_dead_letters()
 
 #[tokio::test]
 async fn plan_counts_a_record_whose_predecessor_stays_at_its_limit_of_replays() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["k=a!", "k=b!"]).await;
     orders.replay(&["--limit=1"]).succeeds();
     orders.fail_from(2, |_| true).await;
@@ -180,7 +205,7 @@ async fn plan_counts_a_record_whose_predecessor_stays_at_its_limit_of_replays() 
 
 #[tokio::test]
 async fn record_stays_if_its_successor_succeeds_in_a_retry_topic_during_the_replay() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     let retry = format!("{}-retry-1000", orders.topic);
     let retry_group = format!("{}-retry-1000", orders.billing);
     orders.kafka.create_topic(&retry, 1, &[]).await;
@@ -205,19 +230,25 @@ async fn record_stays_if_its_successor_succeeds_in_a_retry_topic_during_the_repl
 }
 
 #[tokio::test]
-async fn copies_of_one_record_are_counted() {
-    let orders = Orders::create(&[]).await;
+async fn copies_of_one_record_move_once() {
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["k=a!"]).await;
     orders.fail_from(0, |_| true).await;
 
-    orders.plan(&[]).has("1 of 2 are further copies").lacks("newer record");
+    orders.replay(&[]).succeeds().has("1 of 2 are further copies");
+
+    assert_eq!((orders.copies().await.len(), orders.count(&[])), (1, 0));
 }
 
 #[tokio::test]
 async fn compacted_target_takes_the_records_that_are_not_outdated() {
     let orders = customers(&[("cleanup.policy", "compact")]).await;
 
-    orders.replay(&[]).fails().has("2 of 5 can replace the newer value").has("--outdated exclude");
+    orders
+        .replay(&["--outdated=include"])
+        .fails()
+        .has("2 of 5 can replace the newer value")
+        .has("--outdated exclude");
     orders.replay(&["--search=key=once"]).succeeds();
     orders.replay(&["--outdated=exclude"]).succeeds().has("2 records are left out");
 
@@ -226,7 +257,7 @@ async fn compacted_target_takes_the_records_that_are_not_outdated() {
 
 #[tokio::test]
 async fn expired_record_and_moved_key_are_unknown_and_no_selector_takes_them() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["expired=a!", "moved=a!"]).await;
     orders.kafka.delete_records(&orders.topic, 0, 1).await;
     orders.kafka.produce(&orders.topic, &[to_record("moved=b").partition(3)]).await;
@@ -235,7 +266,7 @@ async fn expired_record_and_moved_key_are_unknown_and_no_selector_takes_them() {
         .plan(&[])
         .has("1 no longer in the work topic")
         .has("1 with a key that has moved")
-        .lacks("overwrite");
+        .has("2 of 2 stay");
     orders.replay(&["--outdated=exclude"]).fails().has("unknown whether their key has a newer record");
     orders.run("replay", &["--outdated=only", "--to=discard", "--yes", "--no-archive"]).fails();
 
@@ -243,7 +274,7 @@ async fn expired_record_and_moved_key_are_unknown_and_no_selector_takes_them() {
 }
 
 #[tokio::test]
-async fn missing_read_on_the_work_topic_stops_only_a_replay_with_the_selector() {
+async fn records_move_without_read_on_the_work_topic_only_if_they_are_included() {
     let mut orders = customers(&[]).await;
     let user = orders.log_in().await;
     orders.kafka.allow(&user, Topic(&orders.dlt), &["READ"]).await;
@@ -253,7 +284,9 @@ async fn missing_read_on_the_work_topic_stops_only_a_replay_with_the_selector() 
 
     orders.replay(&["--outdated=exclude"]).fails().has("5 without the ACL Read");
     orders.run("replay", &["--outdated=only", "--to=discard", "--yes", "--no-archive"]).fails();
-    orders.replay(&[]).succeeds().has("for 5 of 5 it is unknown");
+    orders.replay(&[]).ends_with(INCOMPLETE).has("5 of 5 stay");
+    assert_eq!(orders.count(&[]), 5);
+    orders.replay(&["--outdated=include"]).succeeds();
 
     assert_eq!(orders.copies().await.len(), 5);
 }
@@ -267,11 +300,8 @@ async fn console_discards_outdated_records_and_leaves_one_that_is_outdated_after
     let topic = format!("/queues/-/{}", orders.dlt);
     let fields = "name=replay&select=%7B%7D&rate=10&justification=fixed&without_consumers=true";
     let all = console.submit(&format!("{topic}/replay"), fields).await;
-    let page = console.page_with(&all, "Replay the others").await;
-    assert!(
-        page.contains("2 of 5 have a newer record") && page.contains("Discard the outdated records"),
-        "{page}"
-    );
+    let page = console.page_with(&all, "replay the others").await;
+    assert!(page.contains("replay all") && !page.contains("Discard the outdated records"), "{page}");
     let press = async |replay: &str, action: &str| {
         console.submit(&format!("{topic}/outdated"), &format!("replay={replay}&action={action}")).await
     };

@@ -37,6 +37,10 @@ pub enum Incompatibility {
     FailureNotKept,
     /// AMQP 0.9.1 can't carry one of its fields.
     Amqp10Field,
+    /// Its value is the Base64 of a record that can't be found.
+    Undeserialized,
+    /// The record at its offset has its key, but contradicts its value.
+    OtherFailedRecord,
 }
 
 /// An incompatibility, and the framework or the protocol that has it.
@@ -67,6 +71,12 @@ impl Incompatibility {
             }
             Self::FailureNotKept => {
                 "were dead-lettered without a rejection, and by default their consumer deletes a message that fails (for Celery, redrive client prints the settings that keep it)"
+            }
+            Self::Undeserialized => {
+                "were written as Base64 after a deserialization error, and the work topic does not show the record that has failed"
+            }
+            Self::OtherFailedRecord => {
+                "disagree in a JSON field with the record at their offset, so either their writer has changed them or that is another record"
             }
             Self::Amqp10Field => {
                 "have a binary or long id, a reply address on an exchange, or a binary or time property, which a replay changes"

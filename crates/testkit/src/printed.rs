@@ -39,6 +39,12 @@ impl Printed {
     }
 
     #[track_caller]
+    pub fn ends_with(self, code: i32) -> Self {
+        assert_eq!(self.code, code, "{}", self.text);
+        self
+    }
+
+    #[track_caller]
     pub fn has(self, wanted: &str) -> Self {
         assert!(self.text.contains(wanted), "no {wanted:?} in: {}", self.text);
         self

@@ -387,27 +387,33 @@ documented_names! {
         /// can't start. Grant the ACLs that the finding names, or create or repair the ledger topic with
         /// `cleanup.policy=compact`.
         LedgerUnusable,
-        /// The work topic has a newer record with the same key as a selected record, so a replay can overwrite newer
-        /// data. Replay the other records with `select.outdated: Exclude`, and review or discard the outdated records
-        /// with `select.outdated: Only`.
+        /// Some dead letters differ from the records that have failed, for example because their writer has dropped a
+        /// field or the key. The replay publishes the key and the value of the failed record. No action is needed.
+        FailedRecordPublished,
+        /// The work topic has a newer record with the same key as a selected record. The record moves, because
+        /// `select.outdated` or `replayPolicy.messagesAre` asks for that.
         Outdated,
+        /// Some selected records stay, because their key has or may have a newer record that a replay could overwrite.
+        /// Set `replayPolicy.messagesAre` to `Events` if every record counts, and to `States` if only the last record
+        /// of a key counts. For one replay, set `select.outdated` to `Include` or `Exclude`.
+        OutdatedHeld,
         /// The replay excludes outdated records, but sends records to a topic other than their work topic. While a
         /// record waits there, a newer record with its key can arrive, and then be overwritten. If that matters, replay
         /// to the work topic.
         OutdatedInTarget,
-        /// `select.outdated` has left out records whose key has a newer record in the work topic. These records remain
-        /// dead letters. Review or discard them with `select.outdated: Only`.
+        /// `select.outdated` or `replayPolicy.messagesAre` has left out records whose key has a newer record in the work
+        /// topic. These records remain dead letters. Review or discard them with `select.outdated: Only`.
         OutdatedLeftOut,
         /// For some records, Redrive can't tell whether their key has a newer record, for example because it may not
-        /// read the work topic. These records move by default, but neither `Exclude` nor `Only` in `select.outdated`
-        /// selects them. The finding lists the reasons to fix.
+        /// read the work topic. Neither `Exclude` nor `Only` in `select.outdated` selects these records.
+        /// The finding lists the reasons to fix.
         OutdatedUnknown,
         /// The original partition of some records is unknown, so Redrive chooses one as the Java producer does. If your
         /// producers use another partitioner, as librdkafka does by default, two consumers can process one key at the
         /// same time. If a header has the partition, name that header in `frameworkHeaders.partition`.
         PartitionUnknown,
         /// Some selected dead letters are copies of the same original record, as after a consumer's crash. The replay
-        /// moves every copy. If your consumer can't handle duplicates, select only one copy by its id.
+        /// publishes the record once, and enters all its copies in the ledger. No action is needed.
         RecordCopies,
         /// Some records exceed the target topic's `max.message.bytes`, and stay in the dead-letter topic. Raise that
         /// setting to the size in the finding.
@@ -522,9 +528,6 @@ documented_names! {
         /// The work queue has a `maxReceiveCount` of 1, so one lost response or restarted consumer creates a dead
         /// letter. Raise the count, for example to 5.
         SingleReceive,
-        /// Some messages name their target in their own body or attributes. Anyone who may send to the dead-letter
-        /// queue can forge that name. Check that you expect this target before you confirm.
-        TargetFromMessage,
         /// The target is a FIFO queue, but the messages come from a standard queue, which keeps no order. Set their
         /// message group with the header that the finding names, or choose a standard queue.
         TargetIsFifo,

@@ -1,9 +1,9 @@
-//! The two buttons of a plan with outdated records. Each makes a new plan, which the user then starts.
+//! The buttons of a plan with outdated records. Each makes a new plan, which the user then starts.
 
 use axum::Form;
 use axum::extract::{Path, State};
 use kube::ResourceExt;
-use redrive_resources::{DlqReplay, DlqReplaySpec, ReplayOperation};
+use redrive_resources::{DlqReplay, DlqReplaySpec, OutdatedRecords, ReplayOperation};
 use serde::Deserialize;
 
 use super::new_replay::{PLAN_LIFETIME, submit};
@@ -18,6 +18,7 @@ const MAX_NAME_START: usize = 50;
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
 enum OutdatedAction {
+    ReplayAll,
     ReplayOthers,
     DiscardOutdated,
 }
@@ -40,7 +41,8 @@ pub(in crate::console) async fn create(
         return Err(PageError::invalid(format!("{:?} is no replay of {queue:?}", form.replay)));
     }
     let (suffix, spec) = match form.action {
-        OutdatedAction::ReplayOthers => ("others", earlier.spec.without_outdated()),
+        OutdatedAction::ReplayAll => ("all", earlier.spec.with_outdated(OutdatedRecords::Include)),
+        OutdatedAction::ReplayOthers => ("others", earlier.spec.with_outdated(OutdatedRecords::Exclude)),
         OutdatedAction::DiscardOutdated => ("outdated", earlier.spec.discarding_outdated()),
     };
     let spec = DlqReplaySpec {
@@ -53,7 +55,7 @@ pub(in crate::console) async fn create(
     let start = String::from_iter(earlier.name_any().chars().take(MAX_NAME_START));
     let wanted = DlqReplay::new(&format!("{}-{suffix}", start.trim_end_matches(['-', '.'])), spec);
     let response = submit(&console, scope.clone(), &MessageFilter::default(), wanted, "").await?;
-    if form.action == OutdatedAction::ReplayOthers {
+    if form.action != OutdatedAction::DiscardOutdated {
         withdraw(&console, &scope, &form.replay, &earlier).await?;
     }
     Ok(response)

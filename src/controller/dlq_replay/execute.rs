@@ -6,7 +6,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_resources::conditions::{ReplayReason, now};
-use redrive_resources::{Admission, DlqReplay, OutdatedRecords, ReplayRecord};
+use redrive_resources::{Admission, DlqReplay, ReplayRecord};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::counted;
 use redrive_worker::plan::NewPlan;
@@ -146,12 +146,8 @@ async fn end(
     conclude(replay, update, context).await?;
     let outdated = replay.progress().and_then(|progress| progress.replayed_outdated);
     if let Some((pipeline, count)) = facts.pipeline.as_ref().zip(outdated).filter(|_| replay.is_automatic()) {
-        let remedy = match replay.spec.select.as_ref().and_then(|select| select.outdated) {
-            Some(OutdatedRecords::Exclude) => "its result names the newer records",
-            _ => "to leave such records, set recovery.select.outdated to Exclude",
-        };
         let note = format!(
-            "the replay {} has moved {} whose key had a newer record, which can overwrite newer data: {remedy}",
+            "the replay {} has moved {} just after a newer record with the same key had arrived: its result names the newer records",
             replay.name_any(),
             counted(count, "record")
         );

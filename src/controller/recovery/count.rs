@@ -125,7 +125,6 @@ async fn scan(
     })
 }
 
-/// The work topic is read only if outdated records stay.
 async fn read_history(
     dlq: &dyn DeadLetterQueue,
     run: &RunSettings,
@@ -133,11 +132,7 @@ async fn read_history(
     stop: &CancellationToken,
 ) -> Result<Option<SharedKeyRecords>, ScanError> {
     let classifier = build_classifier(run, dlq.max_header_size())?;
-    let read = KeyRecordRead {
-        reads_work_topics: false,
-        ..KeyRecordRead::of_selection(run, classifier, RunFence::at(0, now))
-    };
-    read.run(dlq, stop).await
+    KeyRecordRead::of_selection(run, classifier, RunFence::at(0, now)).run(dlq, stop).await
 }
 
 struct RecoveryCounter {

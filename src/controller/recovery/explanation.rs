@@ -89,7 +89,7 @@ fn remedy(reason: GiveUpReason) -> &'static str {
             "they can't be published again, so save them with redrive export and discard them"
         }
         GiveUpReason::Outdated => {
-            "their key has a newer record, so discard them with redrive replay --outdated only --to discard"
+            "their key has a newer record, and redrive replay --dry-run shows how to replay or discard them"
         }
         GiveUpReason::PossiblyOutdated => {
             "their key may have a newer record: redrive replay --dry-run shows why that is unknown"

@@ -126,9 +126,10 @@ async fn key_without_a_recorded_partition_blocks_recovery_and_needs_an_approval(
 }
 
 /// Fails `address-a` and `name-a`. The key of the first then gets a newer record. Returns the pipeline's last status.
-async fn recover_outdated_record(scene: &mut KafkaScene, select: Value) -> Value {
+async fn recover_outdated_record(scene: &mut KafkaScene, meaning: Value, select: Value) -> Value {
     let failing = ["address-a", "name-a"].map(str::to_owned);
-    scene.start(json!({"recovery": {"delays": ["5s"], "select": select}})).await;
+    let recovery = json!({"delays": ["5s"], "select": select});
+    scene.start(json!({"recovery": recovery, "replayPolicy": {"messagesAre": meaning}})).await;
     let records = [("address", "a"), ("name", "a"), ("address", "b")];
     let records = records.map(|(key, value)| TestRecord::new(format!("{key}-{value}")).key(key));
     scene.kafka.produce(&scene.work, &records).await;
@@ -146,14 +147,21 @@ async fn recover_outdated_record(scene: &mut KafkaScene, select: Value) -> Value
 }
 
 #[rstest]
-#[case::by_the_selector("delete", json!({"outdated": "Exclude"}))]
-#[case::on_a_compacted_target("compact", json!(null))]
+#[case::by_default("default", "delete", json!(null), json!(null))]
+#[case::of_states("states", "delete", json!("States"), json!(null))]
+#[case::by_the_selector("selector", "delete", json!("Events"), json!({"outdated": "Exclude"}))]
+#[case::on_a_compacted_target("compact", "compact", json!("Events"), json!(null))]
 #[tokio::test]
-async fn recovery_gives_up_an_outdated_record(#[case] cleanup: &str, #[case] select: Value) {
-    let mut scene = KafkaScene::new(&format!("kafka-outdated-{cleanup}")).await;
+async fn recovery_gives_up_an_outdated_record(
+    #[case] name: &str,
+    #[case] cleanup: &str,
+    #[case] meaning: Value,
+    #[case] select: Value,
+) {
+    let mut scene = KafkaScene::new(&format!("kafka-outdated-{name}")).await;
     scene.kafka.set_config(&scene.work, "cleanup.policy", cleanup).await;
 
-    let status = recover_outdated_record(&mut scene, select).await;
+    let status = recover_outdated_record(&mut scene, meaning, select).await;
 
     assert_eq!((&status["givenUpBecause"][0]["reason"], &status["givenUp"]), (&json!("Outdated"), &json!(1)));
     assert_eq!(scene.values(&scene.work).await, ["address-a", "address-b", "name-a", "name-a"]);
@@ -162,14 +170,31 @@ async fn recovery_gives_up_an_outdated_record(#[case] cleanup: &str, #[case] sel
 }
 
 #[tokio::test]
-async fn recovery_that_moves_an_outdated_record_warns_and_check_asks_for_a_decision() {
+async fn recovery_of_events_moves_an_outdated_record() {
     let mut scene = KafkaScene::new("kafka-outdated").await;
 
-    recover_outdated_record(&mut scene, json!(null)).await;
+    recover_outdated_record(&mut scene, json!("Events"), json!(null)).await;
 
-    let event = scene.world.until_event("orders", "OutdatedRecordsReplayed").await;
-    assert!(event.contains("has moved 1 record whose key had a newer record"), "{event}");
     assert_eq!(scene.values(&scene.work).await, ["address-a", "address-a", "address-b", "name-a", "name-a"]);
-    assert!(scene.command(&["check", "orders"], 0).await.contains("recovery.select.outdated"));
+    scene.world.assert_no_event("orders", "OutdatedRecordsReplayed").await;
+    scene.world.leave().await;
+}
+
+#[rstest]
+#[case::undecided("undecided", json!(null), 3)]
+#[case::states("states", json!("States"), 0)]
+#[tokio::test]
+async fn replay_leaves_what_recovery_has_protected(
+    #[case] name: &str,
+    #[case] meaning: Value,
+    #[case] code: i32,
+) {
+    let mut scene = KafkaScene::new(&format!("kafka-protected-{name}")).await;
+    recover_outdated_record(&mut scene, meaning, json!(null)).await;
+
+    let printed = scene.command(&["replay", "orders", "-j", "empty the topic", "--wait"], code).await;
+
+    assert_eq!(scene.values(&scene.work).await, ["address-a", "address-b", "name-a", "name-a"]);
+    assert_eq!(printed.contains("--to discard"), name == "states");
     scene.world.leave().await;
 }

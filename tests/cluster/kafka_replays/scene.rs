@@ -44,6 +44,8 @@ impl KafkaScene {
             "broker": {"kafka": {"secretRef": {"name": SECRET}, "consumerGroup": self.group}},
             "source": {"ownership": "External", "queue": {"name": self.work}},
             "deadLetter": {"ownership": "External", "name": self.dead_letters},
+            // The work topic lacks the records of `fail`.
+            "replayPolicy": {"messagesAre": "Events"},
         });
         merge(&mut manifest["spec"], fields);
         self.world.start();

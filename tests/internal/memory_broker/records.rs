@@ -51,6 +51,18 @@ impl RecordLogs for MemoryLogs {
         ))
     }
 
+    fn written_ends<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<BTreeMap<i32, i64>, BrokerError>> {
+        Box::pin(async move { Ok([(0, self.ranges(topic).await?[&0].end)].into()) })
+    }
+
+    fn read_uncommitted<'a>(
+        &'a self,
+        range: &'a LogRange,
+        visitor: RecordVisitor<'a>,
+    ) -> BoxFuture<'a, Result<ControlFlow<()>, BrokerError>> {
+        self.read(range, visitor)
+    }
+
     fn is_compacted<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
         Box::pin(ready(Ok(false)))
     }

@@ -26,7 +26,7 @@ impl Orders {
 
     /// Only the dead letter of `moved` is outdated.
     async fn with_retry_topic(suffix: &str, forward: fn(TestRecord) -> TestRecord) -> (Self, String) {
-        let orders = Self::create(&[]).await;
+        let orders = Self::undecided(&[]).await;
         let retry = format!("{}-{suffix}", orders.topic);
         orders.kafka.create_topic(&retry, 1, &[]).await;
         let work = ["moved=a!", "twice=a!", "twice=b!", "moved=b"].map(super::to_record);
@@ -46,7 +46,7 @@ impl Orders {
 async fn record_that_has_failed_in_a_retry_topic_is_compared_with_its_work_topic() {
     let (orders, retry) = Orders::with_retry_topic("retry", |record| record).await;
     let to = format!("--to=topic:{}", orders.topic);
-    orders.plan(&[&to]).has("1 of 3 has a newer record").has("precedes the record at offset 3");
+    orders.plan(&[&to]).has("1 of 3 stays").has("precedes the record at offset 3");
 
     orders.replay(&[&to, "--message-id=0:2"]).succeeds();
     orders.fail_twice(&retry, 4, |record| record).await;
@@ -76,7 +76,7 @@ async fn plan_warns_that_another_target_has_no_common_order_with_the_work_topic(
 
 #[tokio::test]
 async fn record_keeps_its_place_although_its_writer_drops_the_headers_of_each_replay() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     orders.handle(&["k=a!", "k=b!", "k=c!"]).await;
     for first in [3, 4] {
         orders.replay(&["--limit=1"]).succeeds();
@@ -90,16 +90,16 @@ async fn record_keeps_its_place_although_its_writer_drops_the_headers_of_each_re
 
 #[tokio::test]
 async fn dropped_headers_do_not_hide_the_position_of_a_record_that_was_replayed_to_a_retry_topic() {
-    let orders = Orders::create(&[]).await;
+    let orders = Orders::undecided(&[]).await;
     let retry = format!("{}-retry", orders.topic);
     orders.kafka.create_topic(&retry, 1, &[]).await;
     orders.handle(&["k=a!", "k=b"]).await;
-    orders.replay(&[&format!("--to=topic:{retry}")]).succeeds();
+    orders.replay(&[&format!("--to=topic:{retry}"), "--outdated=include"]).succeeds();
     let copy = without_headers(orders.kafka.records(&retry).await.remove(0));
     let letter = copy.failed_in_spring(&retry, &orders.billing, "java.io.IOException", "no answer");
     orders.kafka.produce(&orders.dlt, &[letter]).await;
 
-    orders.plan(&[]).has("1 of 1 has a newer record");
+    orders.plan(&[]).has("The key of 1 has a newer record");
 }
 
 #[tokio::test]

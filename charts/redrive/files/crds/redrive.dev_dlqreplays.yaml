@@ -620,7 +620,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   outdated:
-                    description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include (default) selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown.'
+                    description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them.'
                     enum:
                     - Include
                     - Exclude
@@ -1351,8 +1351,20 @@ spec:
                   keys:
                     description: 'On Kafka: what the work topic shows about the keys of the matching records.'
                     properties:
+                      copies:
+                        description: Further dead letters of a matching record. Consumers get that record once.
+                        format: int64
+                        type: integer
+                      differing:
+                        description: Dead letters that differ from the record that has failed.
+                        format: int64
+                        type: integer
                       following:
                         description: Records that move after another matching record with their key.
+                        format: int64
+                        type: integer
+                      keyed:
+                        description: Records with a key.
                         format: int64
                         type: integer
                       outdated:
@@ -1655,7 +1667,7 @@ spec:
                     format: int64
                     type: integer
                   replayedOutdated:
-                    description: Moved records whose key had a newer record. On Kafka, recovery and replays with select.outdated Exclude count them.
+                    description: 'On Kafka: records that became outdated between the last check and their move. Not counted if the replay includes outdated records.'
                     format: int64
                     type: integer
                   returned:
@@ -1700,6 +1712,7 @@ spec:
                           - NotReached
                           - Unchecked
                           - Outdated
+                          - MayOverwrite
                           type: string
                       required:
                       - count
@@ -1859,6 +1872,7 @@ spec:
                           - NotReached
                           - Unchecked
                           - Outdated
+                          - MayOverwrite
                           type: string
                       required:
                       - count

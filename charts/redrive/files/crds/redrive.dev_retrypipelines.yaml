@@ -773,7 +773,7 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       outdated:
-                        description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include (default) selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown.'
+                        description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them.'
                         enum:
                         - Include
                         - Exclude
@@ -869,6 +869,12 @@ spec:
                     maximum: 100000.0
                     minimum: 1.0
                     type: integer
+                  messagesAre:
+                    description: 'Only on Kafka. States: only the last record of a key counts, so replays and recovery leave out outdated records. Events: every record counts, so they move all. Default: records that are or may be outdated stay, and the replay reports them.'
+                    enum:
+                    - States
+                    - Events
+                    type: string
                   messagesWithoutApproval:
                     description: 'Messages that may move without approval within 24 hours, over all replays; with 0 every replay needs approval. Default: 50 if approval is required, otherwise no limit.'
                     format: int64
@@ -1508,6 +1514,8 @@ spec:
               rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type)))'
             - message: 'vhost does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.vhost))'
+            - message: 'replayPolicy.messagesAre applies only to Kafka: leave it out'
+              rule: has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.messagesAre))
             - message: 'frameworkHeaders.partition applies only to Kafka: leave it out'
               rule: has(self.broker.kafka) || !(has(self.frameworkHeaders) && has(self.frameworkHeaders.partition))
             - message: 'frameworkHeaders.offset applies only to Kafka: leave it out'

@@ -12,16 +12,26 @@ use super::error::BrokerError;
 /// Takes the records of a read, and can end it.
 pub type RecordVisitor<'a> = &'a mut (dyn FnMut(Record) -> ControlFlow<()> + Send);
 
-/// A read joins no consumer group, and sees only committed records.
+/// A read joins no consumer group.
 pub trait RecordLogs: Send + Sync {
-    /// The offsets of each partition.
+    /// The offsets of each partition, up to its oldest open transaction.
     ///
     /// # Errors
     /// [`BrokerError::Forbidden`] if the user may not read the topic, and [`BrokerError::NotFound`] if it is missing or was
     /// recreated since the last call.
     fn ranges<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<BTreeMap<i32, Range<i64>>, BrokerError>>;
 
-    /// Breaks if the visitor does.
+    /// Where each partition ends, including the records behind an open transaction.
+    fn written_ends<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<BTreeMap<i32, i64>, BrokerError>>;
+
+    /// As [`Self::read`], including the records of open and aborted transactions.
+    fn read_uncommitted<'a>(
+        &'a self,
+        range: &'a LogRange,
+        visitor: RecordVisitor<'a>,
+    ) -> BoxFuture<'a, Result<ControlFlow<()>, BrokerError>>;
+
+    /// Reads the committed records. Breaks if the visitor does.
     fn read<'a>(
         &'a self,
         range: &'a LogRange,

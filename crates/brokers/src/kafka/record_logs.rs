@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use redrive_replay::exits::ExitQuery;
 use redrive_replay::keys::LogRange;
 
-use super::client::{OffsetRanges, Operation, Topic};
+use super::client::{Isolation, OffsetAt, OffsetRanges, Offsets, Operation, Topic};
 use super::cluster_view::ClusterView;
 use super::retry_topics::list_retry_topics;
 use crate::interface::{BrokerError, RecordLogs, RecordVisitor};
@@ -40,6 +40,32 @@ impl WorkTopics {
         topics.insert(name.to_owned(), topic.clone());
         Ok(topic)
     }
+
+    /// The last description of a topic, or else a new one.
+    async fn find(&self, name: &str) -> Result<Topic, BrokerError> {
+        let known = self.topics.lock().get(name).cloned();
+        match known {
+            Some(topic) => Ok(topic),
+            None => self.describe(name).await,
+        }
+    }
+
+    async fn read_with(
+        &self,
+        isolation: Isolation,
+        range: &LogRange,
+        visitor: RecordVisitor<'_>,
+    ) -> Result<ControlFlow<()>, BrokerError> {
+        let topic = self.find(&range.topic).await?;
+        let ranges = [(range.partition, range.offsets.clone())].into();
+        let mut reader = self.cluster.client.read(&topic, ranges).await?.with_isolation(isolation);
+        while let Some(record) = reader.next().await? {
+            if visitor(record).is_break() {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
 }
 
 impl RecordLogs for WorkTopics {
@@ -52,21 +78,21 @@ impl RecordLogs for WorkTopics {
         range: &'a LogRange,
         visitor: RecordVisitor<'a>,
     ) -> BoxFuture<'a, Result<ControlFlow<()>, BrokerError>> {
+        Box::pin(self.read_with(Isolation::Committed, range, visitor))
+    }
+
+    fn written_ends<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Offsets, BrokerError>> {
         Box::pin(async move {
-            let known = self.topics.lock().get(&range.topic).cloned();
-            let topic = match known {
-                Some(topic) => topic,
-                None => self.describe(&range.topic).await?,
-            };
-            let mut reader =
-                self.cluster.client.read(&topic, [(range.partition, range.offsets.clone())].into()).await?;
-            while let Some(record) = reader.next().await? {
-                if visitor(record).is_break() {
-                    return Ok(ControlFlow::Break(()));
-                }
-            }
-            Ok(ControlFlow::Continue(()))
+            self.cluster.client.offsets(&self.find(topic).await?, OffsetAt::HighWatermark).await
         })
+    }
+
+    fn read_uncommitted<'a>(
+        &'a self,
+        range: &'a LogRange,
+        visitor: RecordVisitor<'a>,
+    ) -> BoxFuture<'a, Result<ControlFlow<()>, BrokerError>> {
+        Box::pin(self.read_with(Isolation::Uncommitted, range, visitor))
     }
 
     fn is_compacted<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {

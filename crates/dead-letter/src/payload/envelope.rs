@@ -6,6 +6,7 @@ use serde_json::json;
 
 use super::table::{self, ContentEncoding, EnvelopeRow};
 use crate::framework::{FrameworkTable, PayloadField};
+use crate::kafka::record::read_undeserialized;
 use crate::message::body::base64_text;
 use crate::message::body_fields::{BodyField, FieldType, pointer_names};
 use crate::message::{Message, Properties};
@@ -38,6 +39,17 @@ impl ContentPlace {
             path: Vec::new(),
             range: 0..body.len(),
             encoding: ContentEncoding::Base64,
+        })
+    }
+
+    /// For bytes that Spring's JSON serializer has written as a string.
+    pub(super) fn in_undeserialized(message: &Message) -> Option<Self> {
+        read_undeserialized(message)?;
+        Some(Self {
+            row: &table::BASE64,
+            path: Vec::new(),
+            range: 0..message.body.len(),
+            encoding: ContentEncoding::Base64String,
         })
     }
 

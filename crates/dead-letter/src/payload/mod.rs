@@ -46,6 +46,7 @@ impl<'a> Payload<'a> {
         loop {
             let Ok(body) = content else { return Self { envelopes, content } };
             let place = ContentPlace::in_custom_wrapper(&body.bytes, frameworks, envelopes.len())
+                .or_else(|| envelopes.is_empty().then(|| ContentPlace::in_undeserialized(message))?)
                 .or_else(|| ContentPlace::in_known_envelope(&body.bytes))
                 .or_else(|| ContentPlace::in_marked_pointer(&body.bytes, &message.properties))
                 .or_else(|| {

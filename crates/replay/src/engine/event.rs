@@ -50,8 +50,8 @@ pub struct MessageLabel {
     pub part: u8,
     /// The index of its cause in the part's plan. `None` if the plan does not list it, or the run does not ask.
     pub cause: Option<u8>,
-    /// Whether its key is known to have a newer record.
-    pub is_outdated: bool,
+    /// Whether it is settled without a publish, because the target gets another copy of it.
+    pub is_further_copy: bool,
 }
 
 /// A message that was read and classified.

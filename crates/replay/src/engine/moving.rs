@@ -80,6 +80,11 @@ impl Engine {
             self.checkpoints.on_publish();
             self.progress.started.get_or_insert(now);
             self.outbox.notify(PassNotice::Published(label, self.pass.groups.remove(&tag)));
+            // Consumers finish it with the copy that they have got.
+            if label.is_further_copy {
+                self.progress.confirmed += 1;
+                self.outbox.notify(PassNotice::Confirmed(label));
+            }
         }
         // No confirm follows a discard.
         self.flow.record(self.rate.pace().window, &mut self.outbox, now);

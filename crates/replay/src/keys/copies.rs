@@ -5,28 +5,27 @@
 
 use redrive_dead_letter::kafka::record::{Record, RecordPosition, ReplayedCopy};
 
-use super::letter::{FailedAttempt, KeyId};
+use super::letter::{Attempt, FailedAttempt, KeyId, LogPlace};
 use super::records::KeyRecords;
 use super::state::KeyState;
 
 impl KeyRecords {
-    /// Gives the dead letters that name a copy their first positions. Returns whether any position has changed. The work
-    /// topics must then be opened and read again.
-    pub fn trace_copies(&mut self) -> bool {
+    /// Gives the dead letters that name a copy their first positions. Returns whether any position has changed.
+    pub(super) fn trace_copies(&mut self) -> bool {
         let mut has_changed = self.copies.shorten();
         for letter in &mut self.letters.letters {
             let Some(first) = letter.first.map(|named| self.copies.trace(named)) else { continue };
             if letter.first.replace(first) != Some(first) {
-                let attempt =
-                    FailedAttempt { place: first, replay: 0, group: letter.group, is_retrying: false };
-                self.letters.failures.push(attempt);
+                self.letters.failures.push(FailedAttempt {
+                    attempt: Attempt::at(first),
+                    key: letter.has_key.then_some(letter.key),
+                    group: letter.group,
+                    is_retrying: false,
+                });
                 letter.partition = Some(first.partition);
                 letter.is_traced = true;
                 has_changed = true;
             }
-        }
-        if has_changed {
-            self.restart();
         }
         has_changed
     }
@@ -39,8 +38,8 @@ impl KeyRecords {
     }
 
     /// For each replayed copy that follows a newer record of its key in the work topic, the position of that record.
-    pub fn overwritten_records(&self) -> &[RecordPosition] {
-        &self.overwritten
+    pub fn overwritten_records(&self) -> Vec<RecordPosition> {
+        [self.overwritten.clone(), self.overwritten_by_pending()].concat()
     }
 
     fn find_overwritten(&mut self, topic: &str, record: &Record) -> Option<RecordPosition> {
@@ -48,13 +47,19 @@ impl KeyRecords {
         let first = Some(self.copies.trace(named)).filter(|first| {
             self.letters.topics.name(first.topic) == topic && first.partition == record.partition
         })?;
-        let key = KeyId::of_bytes(record.key.as_deref()?);
-        let start = self.letters.letters.partition_point(|letter| letter.key < key);
-        let placed = self.letters.letters[start..].iter().zip(self.places.get(start..)?);
-        let (letter, _) = placed
-            .take_while(|(letter, _)| letter.key == key)
-            .find(|(letter, place)| place.is_taken && letter.first == Some(first))?;
-        match self.state_of(letter) {
+        self.find_newer(self.find_taken(KeyId::of_bytes(record.key.as_deref()?), first)?)
+    }
+
+    /// The index of the letter that a replay takes for this record.
+    pub(super) fn find_taken(&self, key: KeyId, first: LogPlace) -> Option<usize> {
+        let letters = &self.letters.letters;
+        let start = letters.partition_point(|letter| letter.key < key);
+        let mut of_key = (start..self.places.len()).take_while(|index| letters[*index].key == key);
+        of_key.find(|index| self.places[*index].is_taken && letters[*index].first == Some(first))
+    }
+
+    pub(super) fn find_newer(&self, index: usize) -> Option<RecordPosition> {
+        match self.state_of(index) {
             KeyState::Outdated(newer) => Some(newer.position),
             KeyState::Current | KeyState::Unknown(_) => None,
         }

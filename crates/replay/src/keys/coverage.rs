@@ -119,6 +119,13 @@ impl LogCoverage {
         }
     }
 
+    /// Asks for one more chunk of a partition.
+    pub(super) fn extend(&mut self, topic: &str, partition: i32) {
+        if let Some(coverage) = self.topics.get_mut(topic).and_then(|all| all.get_mut(&partition)) {
+            coverage.needed = Some(coverage.needed.unwrap_or(i64::MAX).min(coverage.read.start - 1));
+        }
+    }
+
     pub(super) fn on_failed_record(&mut self, timestamp: i64) {
         self.oldest_needed = Some(self.oldest_needed.map_or(timestamp, |oldest| oldest.min(timestamp)));
     }

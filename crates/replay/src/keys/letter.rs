@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
-use redrive_dead_letter::kafka::record::{RecordPosition, original_key};
+use redrive_dead_letter::kafka::record::{Record, RecordPosition, original_key};
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_dead_letter::topic_names::is_same_group;
@@ -32,6 +32,25 @@ impl KeyId {
     }
 }
 
+/// The hash of a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct ValueId(u64);
+
+impl ValueId {
+    pub(super) fn of(message: &Message) -> Self {
+        let is_null = message.origin.kafka().is_some_and(|record| record.has_null_value);
+        Self::hash((!is_null).then_some(&message.body))
+    }
+
+    pub(super) fn of_record(record: &Record) -> Self {
+        Self::hash(record.value.as_ref())
+    }
+
+    fn hash(value: Option<&Vec<u8>>) -> Self {
+        Self(BuildHasherDefault::<DefaultHasher>::new().hash_one(value))
+    }
+}
+
 /// What a replay does with a dead letter, before the selector for outdated records applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LetterRole {
@@ -47,6 +66,30 @@ pub(super) struct LogPlace {
     pub(super) topic: u32,
     pub(super) partition: i32,
     pub(super) offset: i64,
+}
+
+impl LogPlace {
+    pub(super) fn is_in_log_of(self, other: Self) -> bool {
+        (self.topic, self.partition) == (other.topic, other.partition)
+    }
+
+    pub(super) fn position(self) -> RecordPosition {
+        RecordPosition { partition: self.partition, offset: self.offset }
+    }
+}
+
+/// One delivery of a record to its consumers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Attempt {
+    pub(super) place: LogPlace,
+    /// The number of the replay that has copied the record at that place, or 0 for that record itself.
+    pub(super) replay: u32,
+}
+
+impl Attempt {
+    pub(super) fn at(place: LogPlace) -> Self {
+        Self { place, replay: 0 }
+    }
 }
 
 /// Numbers the names of topics and groups.
@@ -80,7 +123,14 @@ pub(super) struct KeyedLetter {
     /// Without a key, it stands for the first position, so that the copies of a record are together.
     pub(super) key: KeyId,
     pub(super) has_key: bool,
+    /// False too if only the failed record has the key.
+    pub(super) has_own_key: bool,
+    pub(super) value: ValueId,
     pub(super) id: RecordPosition,
+    /// Milliseconds since 1970.
+    pub(super) timestamp: i64,
+    /// The attempt in the work topic that has led to this dead letter.
+    pub(super) attempt: Option<Attempt>,
     pub(super) first: Option<LogPlace>,
     /// Whether only the work topic shows that position.
     pub(super) is_traced: bool,
@@ -100,6 +150,12 @@ impl KeyedLetter {
     pub(super) fn is_ordered_with(&self, other: &Self) -> bool {
         (self.key, self.partition) == (other.key, other.partition)
     }
+
+    /// Whether both stand for one record that has failed in one group.
+    pub(super) fn is_copy_of(&self, other: &Self) -> bool {
+        let identify = |letter: &Self| (letter.first, letter.last_topic, letter.group, letter.value);
+        self.first.is_some() && identify(self) == identify(other)
+    }
 }
 
 /// How a dead letter relates to the others of its key.
@@ -112,16 +168,16 @@ pub(super) struct LetterPlace {
     pub(super) overtakes: bool,
     /// Whether an earlier record is taken too.
     pub(super) follows: bool,
-    /// Whether that record has the same first position.
+    /// Whether it is a further dead letter of a taken record.
     pub(super) is_copy: bool,
 }
 
 /// One attempt of a consumer that has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FailedAttempt {
-    pub(super) place: LogPlace,
-    /// The number of the replay whose copy has failed, or 0 for the record at that place.
-    pub(super) replay: u32,
+    pub(super) attempt: Attempt,
+    /// `None` if the dead letter has none.
+    pub(super) key: Option<KeyId>,
     /// `None` if it is unknown. A replayed record can fail in the group of its target.
     pub(super) group: Option<u32>,
     /// Whether the record waits in a retry topic, where it can still succeed.

@@ -35,7 +35,7 @@ impl KeyRecords {
             let mut has_delayed = false;
             let mut last_left: HashMap<Option<u32>, &KeyedLetter> = HashMap::new();
             for letter in of_key {
-                let state = self.state_of(letter);
+                let state = self.state_of(places.len());
                 let is_wanted = letter.role != LetterRole::Other && self.selector.takes(state);
                 let is_taken = is_wanted && letter.role != LetterRole::Delayed && !has_delayed;
                 let topic = letter.first.map(|first| first.topic);
@@ -47,7 +47,7 @@ impl KeyRecords {
                     overtakes: letter.has_key
                         && last_left.get(&topic).is_some_and(|left| !is_same_record(left)),
                     follows: letter.has_key && last_taken.is_some(),
-                    is_copy: last_taken.is_some_and(is_same_record),
+                    is_copy: is_taken && last_taken.is_some_and(|taken| letter.is_copy_of(taken)),
                 });
                 has_delayed |= is_wanted && letter.has_key && letter.role == LetterRole::Delayed;
                 if is_taken {
@@ -63,6 +63,11 @@ impl KeyRecords {
     pub(super) fn place(&self, message: &Message) -> LetterPlace {
         let index = message.origin.kafka().and_then(|record| self.find(record.position));
         index.and_then(|index| self.places.get(index)).copied().unwrap_or_default()
+    }
+
+    /// Whether the replay takes another dead letter of the same record first.
+    pub fn is_further_copy(&self, message: &Message) -> bool {
+        self.place(message).is_copy
     }
 
     /// Whether recovery must first replay an earlier record of the key, which is not due yet.

@@ -1,6 +1,6 @@
-//! Compares the dead letters with the later records of their keys.
+//! Collects the later records of the dead letters' keys.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -10,18 +10,21 @@ use redrive_dead_letter::message::Message;
 
 use super::copy_origins::CopyOrigins;
 use super::coverage::LogCoverage;
-use super::letter::{FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace};
+use super::failed_records::FailedRecords;
+use super::letter::{Attempt, FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace, ValueId};
 use super::letters::KeyedLetters;
-use super::state::{KeyState, NewerRecord, OutdatedSelector, UnknownReason};
+use super::pending::PendingRecord;
+use super::state::{NewerRecord, OutdatedSelector, UnknownReason};
 
 /// A selected or delayed dead letter with a first position.
 #[derive(Debug)]
-struct WatchedLetter {
-    key: KeyId,
-    group: Option<u32>,
-    first: LogPlace,
-    own: OwnRecord,
-    newer: Option<NewerRecord>,
+pub(super) struct WatchedLetter {
+    pub(super) key: KeyId,
+    pub(super) group: Option<u32>,
+    pub(super) first: LogPlace,
+    pub(super) is_selected: bool,
+    pub(super) own: OwnRecord,
+    pub(super) newer: Option<NewerRecord>,
 }
 
 impl WatchedLetter {
@@ -32,7 +35,7 @@ impl WatchedLetter {
 
 /// What the work topic has at the first position of a dead letter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum OwnRecord {
+pub(super) enum OwnRecord {
     Unseen,
     /// The failed record, with its timestamp.
     Found(i64),
@@ -40,6 +43,30 @@ enum OwnRecord {
     Copy,
     /// A record that has failed in another topic before, so this one is a retry topic.
     Retry,
+}
+
+/// A record that has not failed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct HandledRecord {
+    pub(super) record: NewerRecord,
+    pub(super) value: ValueId,
+}
+
+/// The highest values among some records.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LastRecord {
+    pub(super) offset: i64,
+    pub(super) timestamp: i64,
+}
+
+/// What follows a read of the work topics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NextRead {
+    /// The coverage has further ranges.
+    Older,
+    /// The work topics must be opened and read again.
+    Again,
+    None,
 }
 
 #[derive(Debug)]
@@ -50,22 +77,31 @@ pub struct KeyRecords {
     /// One for each letter.
     pub(super) places: Vec<LetterPlace>,
     /// By key, group and first position.
-    watched: Vec<WatchedLetter>,
-    /// By key, topic and partition: the last timestamp of a record, even if it has failed. Replayed copies count only if
+    pub(super) watched: Vec<WatchedLetter>,
+    pub(super) failed_records: FailedRecords,
+    /// By key, topic and partition: the last record, even if it has failed. Replayed copies count only if
     /// they lack a first position and have not failed. They have no partition.
-    last_times: BTreeMap<(KeyId, u32, Option<i32>), i64>,
+    pub(super) last_records: BTreeMap<(KeyId, u32, Option<i32>), LastRecord>,
+    /// By key, group, topic and partition: the one with the last first position.
+    pub(super) last_handled: HashMap<(KeyId, Option<u32>, u32, i32), HandledRecord>,
+    /// By key and place.
+    pub(super) pending: Vec<PendingRecord>,
     /// Why an unseen dead letter may show that a later record has failed.
-    failure_gap: Option<UnknownReason>,
+    pub(super) failure_gap: Option<UnknownReason>,
     /// The topic that has the replayed copies, if it is not the work topic.
-    target: Option<String>,
+    pub(super) target: Option<String>,
     /// The records of the work topics whose retries can still succeed, without their values.
-    retrying: Vec<(String, Record)>,
+    retrying: Vec<(String, Record, ValueId)>,
     pub(super) copies: CopyOrigins,
     pub(super) overwritten: Vec<RecordPosition>,
     pub coverage: LogCoverage,
     /// The part of the dead-letter topic whose failures are known.
     pub dead_letters: LogCoverage,
     pub selector: OutdatedSelector,
+    /// Whether groups in which the records have not failed get them too.
+    pub has_other_groups: bool,
+    /// The maximum number of records that move.
+    pub limit: Option<u64>,
 }
 
 impl KeyRecords {
@@ -75,7 +111,10 @@ impl KeyRecords {
             by_id: Vec::new(),
             places: Vec::new(),
             watched: Vec::new(),
-            last_times: BTreeMap::new(),
+            failed_records: FailedRecords::default(),
+            last_records: BTreeMap::new(),
+            last_handled: HashMap::new(),
+            pending: Vec::new(),
             failure_gap: None,
             target: None,
             retrying: Vec::new(),
@@ -84,13 +123,15 @@ impl KeyRecords {
             coverage: LogCoverage::default(),
             dead_letters: LogCoverage::default(),
             selector,
+            has_other_groups: false,
+            limit: None,
         };
         key_records.restart();
         key_records
     }
 
     /// Orders the letters, and forgets the records of the work topics.
-    pub(super) fn restart(&mut self) {
+    fn restart(&mut self) {
         self.letters.sort();
         let letters = &self.letters.letters;
         self.by_id = Vec::from_iter(0..letters.len() as u32);
@@ -101,40 +142,57 @@ impl KeyRecords {
                 key: letter.key,
                 group: letter.group,
                 first: letter.first?,
+                is_selected: letter.role != LetterRole::Delayed,
                 own: OwnRecord::Unseen,
                 newer: None,
             })
         }));
         self.watched.sort_unstable_by_key(WatchedLetter::sort_key);
         self.watched.dedup_by_key(|letter| letter.sort_key());
-        self.last_times.clear();
+        self.failed_records = FailedRecords::of(letters);
+        self.last_records.clear();
+        self.last_handled.clear();
         self.retrying.clear();
         self.target = None;
         self.coverage = LogCoverage::default();
     }
 
+    /// Must follow each read of [`LogCoverage::older_ranges`].
+    pub fn next_read(&mut self) -> NextRead {
+        if !self.coverage.older_ranges().is_empty() {
+            return NextRead::Older;
+        }
+        if self.adopt_keys() || self.trace_copies() {
+            self.restart();
+            return NextRead::Again;
+        }
+        if self.widen_read() { NextRead::Older } else { NextRead::None }
+    }
+
+    /// Where the selected dead letters first were, and where they have failed.
+    fn failed_places(&self) -> impl Iterator<Item = LogPlace> {
+        let attempts = self.failed_records.by_attempt.iter().map(|(attempt, _)| attempt.place);
+        self.watched.iter().map(|letter| letter.first).chain(attempts)
+    }
+
     /// The topics in which the selected dead letters first were.
     pub fn work_topics(&self) -> Vec<String> {
-        let numbers = BTreeSet::from_iter(self.watched.iter().map(|letter| letter.first.topic));
+        let numbers = BTreeSet::from_iter(self.failed_places().map(|place| place.topic));
         numbers.into_iter().map(|number| self.letters.topics.name(number).to_owned()).collect()
     }
 
-    /// Returns whether the topic can have a later record for any dead letter.
+    /// Returns whether the topic can have a record for any dead letter.
     pub fn open_work_topic(&mut self, topic: &str, ranges: &BTreeMap<i32, Range<i64>>) -> bool {
         let number = self.letters.topics.find(topic);
         let mut needed = BTreeMap::new();
-        for LogPlace { partition, offset, .. } in
-            self.watched.iter().map(|one| one.first).filter(|at| Some(at.topic) == number)
-        {
+        for LogPlace { partition, offset, .. } in self.failed_places().filter(|at| Some(at.topic) == number) {
             needed
                 .entry(partition)
                 .and_modify(|oldest: &mut i64| *oldest = offset.min(*oldest))
                 .or_insert(offset);
         }
         self.coverage.open(topic, ranges, &needed);
-        needed
-            .iter()
-            .any(|(partition, offset)| ranges.get(partition).is_some_and(|range| *offset < range.end))
+        needed.keys().any(|partition| ranges.get(partition).is_some_and(|range| range.end > 0))
     }
 
     /// A successor that was replayed to another topic has its copy there.
@@ -145,10 +203,14 @@ impl KeyRecords {
 
     /// Whether any dead letter has a successor, unless that has failed unseen.
     pub fn has_newer_records(&self) -> bool {
-        self.watched.iter().any(|letter| letter.newer.is_some())
+        let is_superseded = |letter: &WatchedLetter| {
+            let log = (letter.key, letter.group, letter.first.topic, letter.first.partition);
+            letter.newer.is_some() || letter.own == OwnRecord::Unseen && self.last_handled.contains_key(&log)
+        };
+        self.watched.iter().any(is_superseded)
     }
 
-    fn watches(&self, key: KeyId) -> bool {
+    pub(super) fn watches(&self, key: KeyId) -> bool {
         self.watched.binary_search_by_key(&key, |letter| letter.key).is_ok()
     }
 
@@ -160,7 +222,9 @@ impl KeyRecords {
 
     /// Adds a dead letter that was not among the letters, or a record that waits in a retry topic.
     pub fn add_failure(&mut self, message: &Message, is_retrying: bool) {
-        if KeyId::of(message).is_some_and(|key| self.watches(key)) {
+        let may_lack_keys = self.failed_records.by_attempt.len() > self.watched.len();
+        if KeyId::of(message).map_or(may_lack_keys || self.letters.has_dropped_keys, |key| self.watches(key))
+        {
             self.letters.add_failure(message, is_retrying);
         }
     }
@@ -184,20 +248,21 @@ impl KeyRecords {
             selected.is_empty() || selected.iter().any(|group| failure.concerns(Some(*group), groups))
         });
         failures.sort_unstable();
-        self.failure_gap = self.failure_gap.or(gap);
-        for (topic, record) in std::mem::take(&mut self.retrying) {
-            self.add_record(&topic, &record);
+        // Without their keys, the dead letters of one key are sampled separately.
+        let lacks_some = self.letters.has_dropped_keys && self.letters.sample.is_partial();
+        self.failure_gap = self.failure_gap.or(gap).or(lacks_some.then_some(UnknownReason::ReadLimit));
+        for (topic, record, value) in std::mem::take(&mut self.retrying) {
+            self.add_keyed_record(&topic, &record, value);
         }
     }
 
-    fn find_failures(&self, (place, replay): (LogPlace, u64)) -> impl Iterator<Item = FailedAttempt> {
+    /// A dead letter with another key names a wrong offset.
+    fn find_failures(&self, key: KeyId, attempt: Attempt) -> impl Iterator<Item = FailedAttempt> {
         let failures = &self.letters.failures;
-        let attempt = (place, replay as u32);
-        let start = failures.partition_point(|failure| (failure.place, failure.replay) < attempt);
-        failures[start..]
-            .iter()
-            .copied()
-            .take_while(move |failure| (failure.place, failure.replay) == attempt)
+        let start = failures.partition_point(|failure| failure.attempt < attempt);
+        let of_attempt =
+            failures[start..].iter().copied().take_while(move |failure| failure.attempt == attempt);
+        of_attempt.filter(move |failure| failure.key.is_none_or(|other| other == key))
     }
 
     /// The groups in which the dead letters of a key have failed.
@@ -213,27 +278,36 @@ impl KeyRecords {
 
     /// Takes the records of an open topic in any order.
     pub fn add_record(&mut self, topic: &str, record: &Record) {
-        let Some(key) = record.key.as_deref().map(KeyId::of_bytes).filter(|key| self.watches(*key)) else {
-            return;
-        };
-        let topic_number = self.letters.topics.number(topic);
-        let place = LogPlace { topic: topic_number, partition: record.partition, offset: record.offset };
+        let own = Attempt::at(self.letters.place_of(topic, record));
+        let replayed = ReplayedCopy::of(record, topic).and_then(|ReplayedCopy { first, replay }| {
+            Some(Attempt { place: self.letters.place(&first?), replay: replay as u32 })
+        });
+        for attempt in [Some(own), replayed].into_iter().flatten() {
+            self.failed_records.compare(&self.letters.letters, attempt, record);
+        }
+        if record.key.as_deref().is_some_and(|key| self.watches(KeyId::of_bytes(key))) {
+            self.add_keyed_record(topic, record, ValueId::of_record(record));
+        }
+    }
+
+    /// For a record whose key is watched.
+    fn add_keyed_record(&mut self, topic: &str, record: &Record, value: ValueId) {
+        let key = KeyId::of_bytes(record.key.as_deref().unwrap_or_default());
+        let place = self.letters.place_of(topic, record);
         let copy = ReplayedCopy::of(record, topic);
         let is_copy = copy.is_some();
         let first = match copy {
-            None => {
-                self.add_time((key, topic_number, Some(record.partition)), record);
-                Some((place, 0))
-            }
-            Some(ReplayedCopy { first, replay }) => {
-                first.map(|named| (self.copies.add(place, self.letters.place(&named)), replay))
-            }
+            None => Some(Attempt::at(self.add_produced(topic, record, key, value))),
+            Some(ReplayedCopy { first, replay }) => first.map(|named| Attempt {
+                place: self.copies.add(place, self.letters.place(&named)),
+                replay: replay as u32,
+            }),
         };
-        let attempts = [Some((place, 0)), first].into_iter().flatten();
-        let failures = Vec::from_iter(attempts.flat_map(|attempt| self.find_failures(attempt)));
+        let attempts = [Some(Attempt::at(place)), first.filter(|_| is_copy)].into_iter().flatten();
+        let failures = Vec::from_iter(attempts.flat_map(|attempt| self.find_failures(key, attempt)));
         if failures.iter().any(|failure| failure.is_retrying) {
-            let value = record.value.as_ref().map(|_| Vec::new());
-            self.retrying.push((topic.to_owned(), Record { value, ..record.clone() }));
+            let kept = Record { value: record.value.as_ref().map(|_| Vec::new()), ..record.clone() };
+            self.retrying.push((topic.to_owned(), kept, value));
         }
         for group in self.find_groups(key) {
             if let Ok(index) = self.find_watched(key, group, place) {
@@ -244,43 +318,78 @@ impl KeyRecords {
             if failures.iter().any(|failure| failure.concerns(group, &self.letters.groups)) {
                 continue;
             }
-            match first {
-                Some((first, _)) => self.supersede(key, group, first, record),
-                None => self.add_time((key, topic_number, None), record),
+            let Some(Attempt { place: first, .. }) = first else {
+                self.add_last((key, place.topic, None), record);
+                continue;
+            };
+            let position = if is_copy { first } else { place }.position();
+            let newer =
+                NewerRecord { position, timestamp: record.timestamp, is_tombstone: record.value.is_none() };
+            // A resent record that has succeeded also supersedes its own dead letter.
+            let end = LogPlace { offset: first.offset + i64::from(!is_copy && first != place), ..first };
+            self.supersede(key, group, end, newer);
+            let record = NewerRecord { position: first.position(), ..newer };
+            let last = self.last_handled.entry((key, group, first.topic, first.partition));
+            let last = last.or_insert(HandledRecord { record, value });
+            if last.record.position < record.position {
+                *last = HandledRecord { record, value };
             }
         }
     }
 
+    /// For a record that no replay has written. Returns its first position, which is earlier if it is a dead letter that was
+    /// sent again with its headers.
+    fn add_produced(&mut self, topic: &str, record: &Record, key: KeyId, value: ValueId) -> LogPlace {
+        let place = self.letters.place_of(topic, record);
+        let failed = self.letters.failed_values.get_mut(&(key, value)).map(|failed| {
+            failed.is_found = true;
+            failed.first
+        });
+        let resent = failed.filter(|failed| failed.is_in_log_of(place) && *failed < place).filter(|failed| {
+            self.read_origin(topic, record).first.is_some_and(|named| self.letters.place(&named) == *failed)
+        });
+        if resent.is_none() {
+            self.add_last((key, place.topic, Some(place.partition)), record);
+        }
+        resent.unwrap_or(place)
+    }
+
+    fn read_origin(&self, topic: &str, record: &Record) -> RecordOrigin {
+        RecordOrigin::of(&record.clone().into_message(topic, ""), &self.letters.frameworks)
+    }
+
     fn to_own_record(&self, topic: &str, record: &Record) -> OwnRecord {
-        let origin = RecordOrigin::of(&record.clone().into_message(topic, ""), &self.letters.frameworks);
-        match origin.last.is_some_and(|last| !last.topic.is_empty() && last.topic != topic) {
+        let last = self.read_origin(topic, record).last;
+        match last.is_some_and(|last| !last.topic.is_empty() && last.topic != topic) {
             true => OwnRecord::Retry,
             false => OwnRecord::Found(record.timestamp),
         }
     }
 
-    fn add_time(&mut self, log: (KeyId, u32, Option<i32>), record: &Record) {
-        let last = self.last_times.entry(log).or_insert(record.timestamp);
-        *last = record.timestamp.max(*last);
+    fn add_last(&mut self, log: (KeyId, u32, Option<i32>), Record { offset, timestamp, .. }: &Record) {
+        let last =
+            self.last_records.entry(log).or_insert(LastRecord { offset: *offset, timestamp: *timestamp });
+        *last = LastRecord { offset: last.offset.max(*offset), timestamp: last.timestamp.max(*timestamp) };
     }
 
-    fn find_watched(&self, key: KeyId, group: Option<u32>, first: LogPlace) -> Result<usize, usize> {
+    pub(super) fn find_watched(
+        &self,
+        key: KeyId,
+        group: Option<u32>,
+        first: LogPlace,
+    ) -> Result<usize, usize> {
         self.watched.binary_search_by_key(&(key, group, first), WatchedLetter::sort_key)
     }
 
-    /// The nearest earlier dead letter keeps its first successor. Those before it need only any successor.
-    fn supersede(&mut self, key: KeyId, group: Option<u32>, first: LogPlace, record: &Record) {
-        let position = RecordPosition { partition: first.partition, offset: first.offset };
-        let newer =
-            NewerRecord { position, timestamp: record.timestamp, is_tombstone: record.value.is_none() };
-        let (Ok(end) | Err(end)) = self.find_watched(key, group, first);
+    /// Of the dead letters before `end`, the nearest keeps its first successor. The others need only any successor.
+    fn supersede(&mut self, key: KeyId, group: Option<u32>, end: LogPlace, newer: NewerRecord) {
+        let (Ok(count) | Err(count)) = self.find_watched(key, group, end);
         let is_in_log = |letter: &&mut WatchedLetter| {
-            (letter.key, letter.group, letter.first.topic, letter.first.partition)
-                == (key, group, first.topic, first.partition)
+            (letter.key, letter.group) == (key, group) && letter.first.is_in_log_of(end)
         };
-        let mut earlier = self.watched[..end].iter_mut().rev().take_while(is_in_log);
+        let mut earlier = self.watched[..count].iter_mut().rev().take_while(is_in_log);
         if let Some(nearest) =
-            earlier.next().filter(|one| one.newer.is_none_or(|known| position < known.position))
+            earlier.next().filter(|one| one.newer.is_none_or(|known| newer.position < known.position))
         {
             nearest.newer = Some(newer);
         }
@@ -292,78 +401,10 @@ impl KeyRecords {
         found.ok().map(|position| self.by_id[position] as usize)
     }
 
-    /// `None` for a dead letter that was not selected when the history was read, or whose key it has not kept.
-    pub fn state(&self, message: &Message) -> Option<KeyState> {
-        match KeyId::of(message) {
-            Some(_) => self.state_at(message.origin.kafka()?.position),
-            None => Some(KeyState::Current),
-        }
-    }
-
-    /// For a dead letter that is known to be selected.
-    pub(crate) fn selected_state(&self, message: &Message) -> KeyState {
-        self.state(message).unwrap_or(KeyState::Unknown(UnknownReason::ReadLimit))
-    }
-
-    /// As [`Self::state`], by the id of a dead letter with a key.
-    pub fn state_at(&self, id: RecordPosition) -> Option<KeyState> {
-        let letter = &self.letters.letters[self.find(id)?];
-        (letter.role != LetterRole::Other).then(|| self.state_of(letter))
-    }
-
-    pub(super) fn state_of(&self, letter: &KeyedLetter) -> KeyState {
-        if !letter.has_key {
-            return KeyState::Current;
-        }
-        match letter.first.and_then(|first| self.find_watched(letter.key, letter.group, first).ok()) {
-            Some(index) => self.judge(&self.watched[index]).unwrap_or_else(KeyState::Unknown),
-            None => KeyState::Unknown(UnknownReason::NoOffset),
-        }
-    }
-
-    /// A dead letter is current only if the work topic still has its failed record. Otherwise retention or compaction can
-    /// have removed a successor too.
-    fn judge(
-        &self,
-        WatchedLetter { key, first, own, newer, .. }: &WatchedLetter,
-    ) -> Result<KeyState, UnknownReason> {
-        let mut in_retry_topics = self.letters.in_retry_topics.get(key).into_iter().flatten();
-        if in_retry_topics.any(|place| self.copies.trace(*place) == *place) {
-            return Err(UnknownReason::RetryTopic);
-        }
-        if let Some(newer) = newer {
-            return self.failure_gap.map_or(Ok(KeyState::Outdated(*newer)), Err);
-        }
-        let topic = self.letters.topics.name(first.topic);
-        let mut topics = [topic].into_iter().chain(self.target.as_deref());
-        topics.find_map(|topic| self.coverage.gap(topic)).map_or(Ok(()), Err)?;
-        let timestamp = match *own {
-            _ if self.coverage.is_unread(topic, first.partition, first.offset) => {
-                return Err(UnknownReason::ReadLimit);
-            }
-            OwnRecord::Unseen => return Err(UnknownReason::Expired),
-            OwnRecord::Copy => return Err(UnknownReason::NoFirstPosition),
-            OwnRecord::Retry => return Err(UnknownReason::RetryTopic),
-            OwnRecord::Found(timestamp) => timestamp,
-        };
-        let of_key = self.last_times.range((*key, first.topic, None)..=(*key, first.topic, Some(i32::MAX)));
-        let mut elsewhere = of_key.filter(|((.., partition), _)| *partition != Some(first.partition));
-        if let Some(((.., partition), _)) = elsewhere.find(|(_, last)| **last >= timestamp) {
-            return Err(partition.map_or(UnknownReason::NoFirstPosition, |_| UnknownReason::MovedKey));
-        }
-        self.coverage.covers(timestamp).then_some(KeyState::Current).ok_or(UnknownReason::ReadLimit)
-    }
-
     /// The topic in which a dead letter with a key first was.
     pub(super) fn work_topic(&self, id: RecordPosition) -> Option<&str> {
         let letter = Some(&self.letters.letters[self.find(id)?]).filter(|letter| letter.has_key)?;
         Some(self.letters.topics.name(letter.first?.topic))
-    }
-
-    /// Whether the selector takes a dead letter. It takes none that the history lacks, unless it takes all.
-    pub fn takes(&self, message: &Message) -> bool {
-        self.selector == OutdatedSelector::Include
-            || self.state(message).is_some_and(|state| self.selector.takes(state))
     }
 }
 

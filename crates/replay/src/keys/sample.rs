@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::letter::{KeyId, KeyedLetter, LetterRole};
 
-/// Each takes about 250 bytes.
+/// Each takes about 500 bytes.
 const MAX_LETTERS: usize = 50_000;
 
 #[derive(Debug)]
@@ -42,15 +42,19 @@ impl KeySample {
         key.to_number() <= self.max_hash || self.required.as_ref().is_some_and(|keys| keys.contains(&key))
     }
 
+    pub(super) fn is_partial(&self) -> bool {
+        self.max_hash < u64::MAX
+    }
+
     /// Takes every dead letter, in the order of the read.
     pub(super) fn observe(&mut self, letter: &KeyedLetter) {
-        if self.required.is_some() || !letter.has_key {
+        if self.required.is_some() {
             return;
         }
         if letter.role != LetterRole::Other && self.selected.len() <= self.max_letters {
             self.selected.push(letter.key);
         }
-        if self.is_late(letter) || letter.role == LetterRole::Delayed {
+        if letter.has_key && (self.is_late(letter) || letter.role == LetterRole::Delayed) {
             self.disordered.insert(letter.key);
         }
     }

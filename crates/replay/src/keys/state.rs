@@ -43,6 +43,14 @@ pub enum UnknownReason {
     NoFirstPosition,
     /// It or another dead letter of its key names only its position in a retry topic.
     RetryTopic,
+    /// Its offset leads to another record, and its value does not show whether a later one is newer.
+    OtherRecord,
+    /// The last record of its key has the value of an earlier dead letter.
+    Resent,
+    /// A record of its key is behind an open transaction.
+    OpenTransaction,
+    /// A later record of its key has failed and does not move, but another group can have handled it.
+    OtherGroup,
     ReadLimit,
 }
 
@@ -59,6 +67,10 @@ impl UnknownReason {
             Self::MovedKey => "with a key that has moved to another partition",
             Self::NoFirstPosition => "with a key that was replayed without its first position",
             Self::RetryTopic => "that name only a retry topic, and not their position in the work topic",
+            Self::OtherRecord => "whose offset leads to another record, as in a mirrored topic",
+            Self::Resent => "whose later record may be an old one that was sent again",
+            Self::OpenTransaction => "with a record behind an open transaction",
+            Self::OtherGroup => "with a later dead letter that another group may have handled",
             Self::ReadLimit => "beyond the limit of the read",
         }
     }
@@ -71,15 +83,48 @@ pub enum OutdatedSelector {
     Include,
     Exclude,
     Only,
+    /// For a replay of states.
+    States,
+    /// For a replay of records of which the team has not said whether they are states or events.
+    Undecided,
+}
+
+/// What a replay does with a record that all other filters select.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Treatment {
+    Take,
+    /// It is not selected.
+    LeaveOut,
+    /// It is selected and stays, so the replay is incomplete.
+    Hold,
 }
 
 impl OutdatedSelector {
     /// An unknown record is neither moved as current nor discarded as outdated.
-    pub fn takes(self, state: KeyState) -> bool {
-        match self {
-            Self::Include => true,
-            Self::Exclude => state == KeyState::Current,
-            Self::Only => matches!(state, KeyState::Outdated(_)),
+    pub fn treat(self, state: KeyState) -> Treatment {
+        match (self, state) {
+            (Self::Include, _) | (Self::Only, KeyState::Outdated(_)) => Treatment::Take,
+            (Self::Only, _) => Treatment::LeaveOut,
+            (_, KeyState::Current) => Treatment::Take,
+            (Self::Exclude, _) | (Self::States, KeyState::Outdated(_)) => Treatment::LeaveOut,
+            (Self::States | Self::Undecided, _) => Treatment::Hold,
         }
+    }
+
+    pub fn takes(self, state: KeyState) -> bool {
+        self.treat(state) == Treatment::Take
+    }
+
+    pub fn takes_all(self) -> bool {
+        self == Self::Include
+    }
+
+    pub fn takes_only_current(self) -> bool {
+        matches!(self, Self::Exclude | Self::States | Self::Undecided)
+    }
+
+    /// Whether the selected records are the same, whatever arrives in the work topic.
+    pub fn selects_all(self) -> bool {
+        matches!(self, Self::Include | Self::Undecided)
     }
 }

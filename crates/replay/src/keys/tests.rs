@@ -11,6 +11,8 @@ use rstest::rstest;
 
 use super::*;
 
+mod evidence;
+
 const TOPIC: &str = "orders";
 
 fn with_headers<const N: usize>(mut record: Record, headers: [(&str, &[u8]); N]) -> Record {
@@ -29,6 +31,10 @@ fn record(key: &str, offset: i64) -> Record {
         value: Some(b"{}".to_vec()),
         ..Record::default()
     }
+}
+
+fn valued(key: &str, value: &str, offset: i64) -> Record {
+    Record { value: Some(value.into()), ..record(key, offset) }
 }
 
 fn copy_of(first: &Record, replay: u8, offset: i64) -> Record {
@@ -67,6 +73,9 @@ struct Topics {
     limit: Option<usize>,
     failure_gap: Option<UnknownReason>,
     selector: OutdatedSelector,
+    has_other_groups: bool,
+    /// The records behind an open transaction.
+    pending: Vec<Record>,
     max_letters: Option<usize>,
 }
 
@@ -106,11 +115,14 @@ impl Topics {
                 read += chunk.clone().count();
                 key_records.coverage.on_read(&range, chunk.map(|one| one.timestamp).max());
             }
-            if key_records.coverage.older_ranges().is_empty() && key_records.trace_copies() {
+            if key_records.next_read() == NextRead::Again {
                 key_records.open_work_topic(TOPIC, &ranges);
                 key_records.end_failures(None);
             }
         }
+        key_records.has_other_groups = self.has_other_groups;
+        let pending = self.pending.iter().filter_map(|one| key_records.to_pending(TOPIC, one)).collect();
+        key_records.set_pending(TOPIC, pending);
         key_records.end_read();
         (key_records, read)
     }
@@ -237,7 +249,7 @@ fn example_shows_a_binary_key_in_hexadecimal(#[case] key: &str, #[case] shown: &
 
     let counts = Topics { selected: vec![failed(&work[0], 0)], work, ..Topics::default() }.counts();
 
-    assert_eq!(counts.examples[0].key, shown);
+    assert_eq!(counts.examples[0].key.as_deref(), Some(shown));
 }
 
 #[test]
@@ -258,8 +270,8 @@ fn record_with_the_headers_of_another_topics_replay_is_an_ordinary_record() {
 #[rstest]
 #[case::expired(vec![record("b", 6)], UnknownReason::Expired)]
 #[case::compacted(vec![record("b", 4), record("b", 6)], UnknownReason::Expired)]
-#[case::recreated(vec![record("b", 5)], UnknownReason::Expired)]
-#[case::beyond_the_end(vec![record("a", 0)], UnknownReason::Expired)]
+#[case::recreated(vec![record("b", 5)], UnknownReason::OtherRecord)]
+#[case::beyond_the_end(vec![valued("a", "other", 0)], UnknownReason::Expired)]
 #[case::moved(vec![record("a", 5), Record { partition: 1, timestamp: 6, ..record("a", 0) }], UnknownReason::MovedKey)]
 #[case::dropped_headers(vec![copy_of(&record("a", 1), 1, 5)], UnknownReason::Expired)]
 #[case::copy_of_itself(vec![copy_of(&record("a", 5), 1, 5)], UnknownReason::NoFirstPosition)]

@@ -223,7 +223,9 @@ impl SelectionCounter {
                     return;
                 }
                 list = &mut self.staying;
-                key.into_iter().for_each(|key| self.keys.add_staying(key));
+                if let Some(key) = key.filter(|_| why != KeptReason::MayOverwrite) {
+                    self.keys.add_staying(key);
+                }
             }
         }
         if list.len() < self.capacity {

@@ -13,8 +13,6 @@ pub struct KeyFindings<'a> {
     pub counts: &'a KeyCounts,
     pub selector: OutdatedSelector,
     pub names: SettingNames,
-    /// Whether recovery has created the replay.
-    pub is_automatic: bool,
     /// Whether the records go to consumers.
     pub is_replay: bool,
 }
@@ -22,60 +20,74 @@ pub struct KeyFindings<'a> {
 impl KeyFindings<'_> {
     pub fn list(&self) -> Vec<Finding> {
         let for_consumers =
-            [self.check_unknown(), self.check_redirected(), self.check_overtaking(), self.check_copies()];
+            [self.check_redirected(), self.check_overtaking(), self.check_copies(), self.check_differing()];
         let for_consumers = for_consumers.into_iter().filter(|_| self.is_replay);
-        [self.check_outdated()].into_iter().chain(for_consumers).flatten().collect()
+        [self.check_held().or_else(|| self.check_outdated())]
+            .into_iter()
+            .chain(for_consumers)
+            .flatten()
+            .collect()
     }
 
     fn describe_share(&self, count: u64) -> String {
         format!("{} of {}", with_separators(count), with_separators(self.counts.selected))
     }
 
+    fn check_held(&self) -> Option<Finding> {
+        let KeyCounts { held, outdated, unknown, .. } = self.counts;
+        let verb = match held {
+            0 => return None,
+            1 => "stays",
+            _ => "stay",
+        };
+        let known = (*outdated > 0).then(|| {
+            format!(
+                "The key of {} has a newer record: {}",
+                with_separators(*outdated),
+                self.describe_examples()
+            )
+        });
+        let unknown =
+            (!unknown.is_empty()).then(|| format!("Redrive can't check {}", describe_reasons(unknown)));
+        let remedy = match (self.selector, self.names.deciding_on_outdated()) {
+            (_, None) => None,
+            (OutdatedSelector::States, _) => Some(
+                "To replay them anyway, use select.outdated: Include. To leave them out, use select.outdated: Exclude".to_owned(),
+            ),
+            (_, Some([events, states])) => Some(format!(
+                "If every record counts, use {events}. If only the last record of a key counts, use {states}"
+            )),
+        };
+        let first =
+            format!("{} {verb}, because a replay could overwrite newer data", self.describe_share(*held));
+        let sentences = Vec::from_iter([Some(first), remedy, known, unknown].into_iter().flatten());
+        Some(Finding::warning(FindingCode::OutdatedHeld, sentences.join(". ")))
+    }
+
+    /// For the outdated records that a user has chosen to move.
     fn check_outdated(&self) -> Option<Finding> {
         let count = Some(self.counts.outdated).filter(|count| *count > 0)?;
         let verb =
             if count == 1 { "has a newer record with its key" } else { "have a newer record with their key" };
-        let examples =
-            Vec::from_iter(self.counts.examples.iter().map(|example| self.describe_example(example)));
-        let found = format!("{} {verb}", self.describe_share(count));
-        let for_example = if count > examples.len() as u64 { "for example, " } else { "" };
-        let examples = format!("{for_example}{}", examples.join(", "));
-        if !self.is_replay {
-            return Some(Finding::info(FindingCode::Outdated, format!("{found}: {examples}")));
-        }
-        let remedy = match (self.selector, self.names) {
-            // The commands and the buttons follow the findings.
-            (OutdatedSelector::Only, _) | (_, SettingNames::Flags | SettingNames::Form(_)) => "",
-            _ if self.is_automatic => ". To leave them, set recovery.select.outdated to Exclude",
-            (_, SettingNames::Fields) => {
-                ". Replay the others with select.outdated: Exclude, and discard these with select.outdated: Only"
-            }
-        };
-        let message = format!("{found}, so a replay can overwrite newer data: {examples}{remedy}");
-        Some(Finding::warning(FindingCode::Outdated, message))
+        let message = format!("{} {verb}: {}", self.describe_share(count), self.describe_examples());
+        Some(Finding::info(FindingCode::Outdated, message))
     }
 
     /// A key is hidden wherever the body is, so no status has one.
-    fn describe_example(&self, OutdatedExample { id, key, newer }: &OutdatedExample) -> String {
-        match self.names {
-            SettingNames::Fields => format!("{id} precedes {newer}"),
-            SettingNames::Flags | SettingNames::Form(_) => format!("{id} (key {key}) precedes {newer}"),
-        }
-    }
-
-    fn check_unknown(&self) -> Option<Finding> {
-        let count = Some(self.counts.unknown()).filter(|count| *count > 0)?;
-        let message = format!(
-            "for {} it is unknown whether their key has a newer record: {}",
-            self.describe_share(count),
-            describe_reasons(&self.counts.unknown)
-        );
-        Some(Finding::info(FindingCode::OutdatedUnknown, message))
+    fn describe_examples(&self) -> String {
+        let describe = |OutdatedExample { id, key, newer }: &OutdatedExample| match (key, self.names) {
+            (None, _) | (_, SettingNames::Fields) => format!("{id} precedes {newer}"),
+            (Some(key), _) => format!("{id} (key {key}) precedes {newer}"),
+        };
+        let examples = Vec::from_iter(self.counts.examples.iter().map(describe));
+        let for_example = if self.counts.outdated > examples.len() as u64 { "for example, " } else { "" };
+        format!("{for_example}{}", examples.join(", "))
     }
 
     fn check_redirected(&self) -> Option<Finding> {
-        let count = Some(self.counts.redirected)
-            .filter(|count| *count > 0 && self.selector == OutdatedSelector::Exclude)?;
+        let count = Some(self.counts.redirected).filter(|count| {
+            *count > 0 && matches!(self.selector, OutdatedSelector::Exclude | OutdatedSelector::States)
+        })?;
         let message = format!(
             "{} go to another topic than their work topic, so they can still overwrite a record that arrives while they wait there",
             self.describe_share(count)
@@ -95,19 +107,28 @@ impl KeyFindings<'_> {
     fn check_copies(&self) -> Option<Finding> {
         let count = Some(self.counts.copies).filter(|count| *count > 0)?;
         let message = format!(
-            "{} are further copies of a selected record, with the same first position: consumers get each copy",
+            "{} are further copies of a selected record: they count as moved, and consumers get the record once",
             self.describe_share(count)
         );
-        Some(Finding::warning(FindingCode::RecordCopies, message))
+        Some(Finding::info(FindingCode::RecordCopies, message))
+    }
+
+    fn check_differing(&self) -> Option<Finding> {
+        let count = Some(self.counts.differing).filter(|count| *count > 0)?;
+        let message = format!(
+            "for {} the dead letter differs from the record that has failed, so the replay publishes the key and the value of that record",
+            self.describe_share(count)
+        );
+        Some(Finding::info(FindingCode::FailedRecordPublished, message))
     }
 
     /// Replaces the refusal of a compacted target, unless the target is another topic than the one that was checked.
     pub fn check_compacted_target(&self, topic: &str) -> Option<Finding> {
-        let KeyCounts { outdated, unchecked_in_target, .. } = self.counts;
+        let KeyCounts { outdated, held, unchecked_in_target, .. } = self.counts;
         if *unchecked_in_target > 0 || !self.is_replay {
             return None;
         }
-        let risky = outdated + self.counts.unknown();
+        let risky = outdated + self.counts.unknown() - held;
         if risky == 0 {
             let message =
                 format!("the topic {topic:?} is compacted, so a record stays if it becomes outdated");
@@ -139,7 +160,7 @@ mod tests {
 
     fn of_replay(counts: &KeyCounts) -> KeyFindings<'_> {
         let selector = OutdatedSelector::Exclude;
-        KeyFindings { counts, selector, names: SettingNames::Fields, is_automatic: false, is_replay: true }
+        KeyFindings { counts, selector, names: SettingNames::Fields, is_replay: true }
     }
 
     fn summarize(findings: &[Finding]) -> String {
@@ -149,11 +170,12 @@ mod tests {
 
     #[rstest]
     #[case(counts(|_| {}), "", "")]
-    #[case(counts(|counts| counts.outdated = 1), "Warning Outdated", "Info Outdated")]
-    #[case(counts(|counts| counts.unknown = [(UnknownReason::Expired, 1)].into()), "Info OutdatedUnknown", "")]
+    #[case(counts(|counts| counts.outdated = 1), "Info Outdated", "Info Outdated")]
+    #[case(counts(|counts| (counts.outdated, counts.held) = (1, 1)), "Warning OutdatedHeld", "Warning OutdatedHeld")]
+    #[case(counts(|counts| counts.differing = 1), "Info FailedRecordPublished", "")]
     #[case(counts(|counts| counts.redirected = 1), "Warning OutdatedInTarget", "")]
     #[case(counts(|counts| counts.overtaking = 1), "Warning EarlierRecordLeft", "")]
-    #[case(counts(|counts| counts.copies = 1), "Warning RecordCopies", "")]
+    #[case(counts(|counts| counts.copies = 1), "Info RecordCopies", "")]
     fn risks_of_keys_are_warnings_only_if_consumers_get_the_records(
         #[case] counts: KeyCounts,
         #[case] for_replay: &str,
@@ -167,6 +189,7 @@ mod tests {
     #[rstest]
     #[case(counts(|_| {}), "Info TargetCompacted")]
     #[case(counts(|counts| counts.outdated = 1), "Error TargetCompacted")]
+    #[case(counts(|counts| (counts.outdated, counts.held) = (1, 1)), "Info TargetCompacted")]
     #[case(counts(|counts| counts.unknown = [(UnknownReason::Forbidden, 1)].into()), "Error TargetCompacted")]
     #[case(counts(|counts| counts.unchecked_in_target = 1), "")]
     fn compacted_target_takes_only_records_that_are_known_to_be_current(

@@ -7,7 +7,7 @@ use redrive_dead_letter::cause::Cause;
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 
-use crate::keys::{KeyRecords, KeyState};
+use crate::keys::{KeyRecords, KeyState, ReplayContent};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
 use crate::selection::schedule::{GiveUpReason, MessageSchedule, is_undated};
 use crate::settings::{KeptReason, MessageDecision, RunFence};
@@ -99,6 +99,11 @@ fn apply_history(
         Some(KeyState::Current) => Ok(MessageSchedule::Excluded),
         None if schedule == MessageSchedule::Due && traffic.is_behind_delayed(message) => {
             Ok(MessageSchedule::Excluded)
+        }
+        None if schedule == MessageSchedule::Due
+            && matches!(traffic.content(message), ReplayContent::Incompatible(_)) =>
+        {
+            Err(GiveUpReason::Incompatible)
         }
         None => Ok(schedule),
     }

@@ -13,6 +13,8 @@ impl Run {
         if let EngineEvent::Read(message) = &mut event {
             let (parts, context) = self.split(now);
             let part = &mut parts[usize::from(message.label.part)];
+            message.label.is_further_copy =
+                message.action == MessageAction::Discard && part.facts().reaches_consumers;
             let stays = match message.action {
                 MessageAction::Leave { why, .. } => why.is_selected() && !part.is_moving(),
                 _ => context.pass.is_moving && !(part.is_moving() && part.admits(message, context)),
@@ -85,7 +87,6 @@ impl Run {
         let is_joint = self.is_joint();
         let part = &mut self.parts[usize::from(label.part)];
         part.flow.unsettled -= 1;
-        part.state.replayed_outdated += u64::from(label.is_outdated && !is_quarantined);
         if let Some(cause) = label.cause.filter(|_| !is_quarantined) {
             *part.state.replayed_by_cause.entry(cause).or_default() += 1;
         }

@@ -21,8 +21,6 @@ pub struct PartState {
     pub replayed_by_cause: BTreeMap<u8, u64>,
     /// The same at the last time at which all were certainly finished.
     pub finished_by_cause: BTreeMap<u8, u64>,
-    /// The replayed records whose keys are known to have a newer record.
-    pub replayed_outdated: u64,
     /// The messages that have moved because the evidence about earlier ones was missing.
     pub moved_without_evidence: u64,
     /// The current rate, in messages per second.

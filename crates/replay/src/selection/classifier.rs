@@ -25,7 +25,7 @@ use redrive_dead_letter::{broker_rules, envelope, failure, origin};
 use redrive_topology::names::MAX_NAME_BYTES;
 use redrive_topology::routes::unroutable::CurrentRoute;
 
-use crate::keys::{LetterRole, SharedKeyRecords};
+use crate::keys::{LetterRole, ReplayContent, SharedKeyRecords, Treatment};
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::message_groups::{GroupKey, GroupScope, has_arrived_by};
 use crate::selection::parsed::ParsedMessage;
@@ -198,7 +198,7 @@ impl ReplayClassifier {
         Self { selection: self.selection.with_key_records(key_records), ..self }
     }
 
-    /// For the read of a [`crate::keys::KeyHistory`]. `withheld` are the messages of other replays.
+    /// For the read of a [`crate::keys::KeyRecords`]. `withheld` are the messages of other replays.
     pub fn role_of(
         &self,
         message: &mut Message,
@@ -381,8 +381,24 @@ impl ReplayClassifier {
     }
 
     /// Decides about a selected message.
-    pub(crate) fn route(&self, mut message: Message, fence: RunFence) -> MessageDecision {
+    pub(crate) fn route(&self, message: Message, fence: RunFence) -> MessageDecision {
         self.applied_edit.set(None);
+        if self.selection.treatment(&message) == Treatment::Hold {
+            return MessageDecision::Leave(KeptReason::MayOverwrite);
+        }
+        let is_copy = !self.compatibility.only_stores
+            && self.selection.key_records().is_some_and(|all| all.read().is_further_copy(&message));
+        match self.route_to_target(message, fence) {
+            // Consumers get the first copy.
+            MessageDecision::Publish { over_limit: false, .. } if is_copy => {
+                self.applied_edit.set(None);
+                MessageDecision::Discard
+            }
+            decision => decision,
+        }
+    }
+
+    fn route_to_target(&self, mut message: Message, fence: RunFence) -> MessageDecision {
         if self.target == ReplayTarget::Discard {
             return self.discard(message);
         }
@@ -506,9 +522,17 @@ impl ReplayClassifier {
         if purpose == Purpose::Replay {
             self.remarks.replace(self.replay_warnings(&message, to));
             let keep_expiration = self.rewriting.keep_expiration;
+            let key_records = self.selection.key_records().map(SharedKeyRecords::read);
+            let content = key_records.as_ref().map(|key_records| key_records.content(&message));
             incompatibility = ConsumerPreparation { context, keep_expiration, now }
                 .prepare(&mut message)
                 .or(incompatibility);
+            match content {
+                Some(ReplayContent::FailedRecord(record)) => record.apply_to(&mut message),
+                Some(ReplayContent::Incompatible(format)) => incompatibility = Some(format),
+                Some(ReplayContent::Postponed(why)) => return self.refuse(Some(why)),
+                Some(ReplayContent::DeadLetter) | None => {}
+            }
         }
         self.incompatibility.set(incompatibility);
         if incompatibility.is_some() && !self.compatibility.allows_incompatible {
@@ -528,10 +552,12 @@ impl ReplayClassifier {
             let over_limit = purpose == Purpose::Quarantine && !self.compatibility.only_stores;
             Ok(MessageDecision::Publish { message: Box::new(message), over_limit })
         });
-        decision.unwrap_or_else(|refusal| {
-            self.remarks.replace(Vec::from_iter(refusal.reason));
-            MessageDecision::Leave(KeptReason::Unmovable)
-        })
+        decision.unwrap_or_else(|refusal| self.refuse(refusal.reason))
+    }
+
+    fn refuse(&self, reason: Option<&'static str>) -> MessageDecision {
+        self.remarks.replace(Vec::from_iter(reason));
+        MessageDecision::Leave(KeptReason::Unmovable)
     }
 
     fn replay_warnings(&self, message: &Message, to: PublishAddress<'_>) -> Vec<&'static str> {

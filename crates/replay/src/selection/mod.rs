@@ -40,7 +40,7 @@ use self::notes::SelectionNotes;
 use self::parsed::ParsedMessage;
 use self::schedule::{RecoverySchedule, RecoveryScope};
 pub use self::unrecorded::earliest_failure;
-use crate::keys::{LetterRole, SharedKeyRecords};
+use crate::keys::{LetterRole, SharedKeyRecords, Treatment};
 use crate::settings::RunFence;
 
 /// The criteria of a selection. Empty fields and `None` match every message.
@@ -212,7 +212,11 @@ impl CompiledSelection {
 
     /// Whether the selector for outdated records leaves a message out.
     pub fn leaves_outdated(&self, message: &Message) -> bool {
-        self.key_records.as_ref().is_some_and(|key_records| !key_records.read().takes(message))
+        self.treatment(message) == Treatment::LeaveOut
+    }
+
+    pub(crate) fn treatment(&self, message: &Message) -> Treatment {
+        self.key_records.as_ref().map_or(Treatment::Take, |key_records| key_records.read().treatment(message))
     }
 
     fn apply_key_records(&self, answer: SelectionAnswer, message: &Message) -> SelectionAnswer {
@@ -225,7 +229,7 @@ impl CompiledSelection {
         }
     }
 
-    /// For the read of a [`crate::keys::KeyHistory`].
+    /// For the read of a [`crate::keys::KeyRecords`].
     pub fn role_of(&self, message: &mut Message, fence: RunFence) -> LetterRole {
         let fingerprint = Fingerprint::of(message);
         self.queues().remove_foreign_headers(message);

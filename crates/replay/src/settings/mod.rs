@@ -215,6 +215,8 @@ pub enum KeptReason {
     Unmovable,
     /// It may not work in its consumer, and the replay does not allow that.
     Incompatible,
+    /// Its key has or may have a newer record, and no user has chosen to replay such records.
+    MayOverwrite,
     /// The edit does not apply to it.
     EditNotApplicable(EditFailure),
     /// It is the original of an edited message, and the selection does not ask for originals.
@@ -225,7 +227,14 @@ impl KeptReason {
     /// Whether the message counts as selected although it stays.
     #[must_use]
     pub fn is_selected(self) -> bool {
-        matches!(self, Self::UnknownOrigin | Self::TooManyReplays | Self::Unmovable | Self::Incompatible)
+        matches!(
+            self,
+            Self::UnknownOrigin
+                | Self::TooManyReplays
+                | Self::Unmovable
+                | Self::Incompatible
+                | Self::MayOverwrite
+        )
     }
 }
 

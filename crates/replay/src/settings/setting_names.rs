@@ -169,7 +169,19 @@ impl SettingNames {
         match self {
             Self::Fields => "--outdated exclude (select.outdated: Exclude)",
             Self::Flags => "--outdated exclude",
-            Self::Form(_) => "\"Replay the others\"",
+            Self::Form(_) => "redrive replay --outdated exclude",
+        }
+    }
+
+    /// The settings that decide on the records that a replay holds. `None` if the console asks with buttons.
+    pub(crate) fn deciding_on_outdated(self) -> Option<[&'static str; 2]> {
+        match self {
+            Self::Fields => Some([
+                "replayPolicy.messagesAre: Events in the pipeline (for one replay, select.outdated: Include)",
+                "replayPolicy.messagesAre: States (select.outdated: Exclude)",
+            ]),
+            Self::Flags => Some(["--outdated include", "--outdated exclude"]),
+            Self::Form(_) => None,
         }
     }
 

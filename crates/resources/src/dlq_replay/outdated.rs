@@ -1,24 +1,41 @@
-//! The two requests that follow a plan with outdated records.
+//! What a replay does with outdated records, and the requests that follow a plan with such records.
+
+use redrive_replay::keys::OutdatedSelector;
+use redrive_topology::finding_code::FindingCode;
 
 use super::{DlqReplay, DlqReplaySpec, ReplayTo};
-use crate::{OutdatedRecords, ReplayOperation, Selection};
+use crate::{MessageMeaning, OutdatedRecords, ReplayOperation, Selection};
 
 impl DlqReplay {
-    /// Whether a user's plan would replay outdated records, although it has not asked for just those.
-    pub fn mixes_outdated_records(&self) -> bool {
-        let selector = self.spec.select.as_ref().and_then(|select| select.outdated);
+    /// Whether selected records stay until a user decides on them.
+    pub fn holds_outdated_records(&self) -> bool {
+        self.finding(FindingCode::OutdatedHeld).is_some()
+    }
+
+    /// Whether a replay has left out outdated records, because only the last record of a key counts.
+    pub fn leaves_outdated_states(&self) -> bool {
         self.spec.operation() == ReplayOperation::Replay
-            && !self.is_automatic()
-            && selector != Some(OutdatedRecords::Only)
-            && self.plan().and_then(|plan| plan.keys.as_ref()).is_some_and(|keys| keys.outdated > 0)
+            && self.finding(FindingCode::OutdatedLeftOut).is_some()
     }
 }
 
 impl DlqReplaySpec {
-    /// The same replay without outdated records. It has neither a requester nor an approval.
-    pub fn without_outdated(&self) -> Self {
-        let select =
-            Selection { outdated: Some(OutdatedRecords::Exclude), ..self.select.clone().unwrap_or_default() };
+    /// `meaning` is that of the pipeline.
+    pub(super) fn outdated_selector(&self, meaning: Option<MessageMeaning>) -> OutdatedSelector {
+        match (self.select.as_ref().filter(|select| select.outdated.is_some()), meaning) {
+            (Some(select), _) => select.outdated_selector(),
+            _ if self.operation() != ReplayOperation::Replay => OutdatedSelector::Include,
+            (None, Some(MessageMeaning::Events)) => OutdatedSelector::Include,
+            // Recovery reports the other records as given up.
+            _ if self.recovery.is_some() => OutdatedSelector::Exclude,
+            (None, Some(MessageMeaning::States)) => OutdatedSelector::States,
+            (None, None) => OutdatedSelector::Undecided,
+        }
+    }
+
+    /// The same replay with a decision on outdated records. It has neither a requester nor an approval.
+    pub fn with_outdated(&self, outdated: OutdatedRecords) -> Self {
+        let select = Selection { outdated: Some(outdated), ..self.select.clone().unwrap_or_default() };
         Self {
             select: Some(select),
             requested_by: None,

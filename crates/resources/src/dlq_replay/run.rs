@@ -203,7 +203,7 @@ impl DlqReplaySpec {
             from,
             target,
             criteria,
-            outdated: select.outdated_selector(),
+            outdated: self.outdated_selector(policy.messages_are),
             allow_body: policy.allow_body,
             frameworks: FrameworkTable::default(),
             audit_headers: without_error_texts(&policy.audit_headers, FrameworkTable::BUILT_IN),

@@ -212,6 +212,15 @@ pub struct PlannedKeys {
     pub following: i64,
     /// Records whose first position was read from the work topic, because their writer has dropped a replay's headers.
     pub traced: i64,
+    /// Records with a key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keyed: Option<i64>,
+    /// Further dead letters of a matching record. Consumers get that record once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copies: Option<i64>,
+    /// Dead letters that differ from the record that has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub differing: Option<i64>,
 }
 
 /// Where the partitions of a topic ended when the plan was made.
@@ -402,7 +411,8 @@ pub struct ReplayProgress {
     pub unmovable_messages: Vec<String>,
     /// Messages that were skipped on purpose: an unknown origin, or too many replays.
     pub skipped: i64,
-    /// Moved records whose key had a newer record. On Kafka, recovery and replays with select.outdated Exclude count them.
+    /// On Kafka: records that became outdated between the last check and their move. Not counted if the replay includes
+    /// outdated records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replayed_outdated: Option<i64>,
     /// Messages that may have been published twice.

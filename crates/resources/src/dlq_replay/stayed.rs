@@ -36,6 +36,8 @@ pub enum StayReason {
     Unchecked,
     /// It no longer matches select.outdated, as if its key has got a newer record since the plan. Only on Kafka.
     Outdated,
+    /// Its key has or may have a newer record, and the replay does not include such records. Only on Kafka.
+    MayOverwrite,
 }
 
 impl StayReason {
@@ -55,6 +57,7 @@ impl StayReason {
                 )
             }
             Self::Outdated => "a newer record of their key has arrived or failed since the plan".to_owned(),
+            Self::MayOverwrite => "could overwrite newer data".to_owned(),
             Self::NotReached => "not reached before the end".to_owned(),
             Self::Unchecked => format!("not verified, as the {} could not be read to its end", words.queue),
         }

@@ -44,6 +44,7 @@ const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
             "auditHeaders",
             "keepOriginals",
             "maxRate",
+            "messagesAre",
             "messagesWithoutApproval",
             "originalsQueue",
             "preset",

@@ -43,8 +43,12 @@ const RECOVERY_FIELDS: [(&str, &[&str]); 2] = [
 const MAX_TOPIC_NAME: usize = 249;
 
 /// The fields that no other broker has, each below its parent.
-const KAFKA_FIELDS: [(&str, &str); 3] =
-    [("frameworkHeaders", "partition"), ("frameworkHeaders", "offset"), ("recovery.select", "outdated")];
+const KAFKA_FIELDS: [(&str, &str); 4] = [
+    ("replayPolicy", "messagesAre"),
+    ("frameworkHeaders", "partition"),
+    ("frameworkHeaders", "offset"),
+    ("recovery.select", "outdated"),
+];
 const INVALID_TOPIC: &str = "is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don't start with two underscores";
 const LONG_LEDGER: &str =
     "the ledger's default name would be longer than 249 characters: set broker.kafka.ledgerTopic";

@@ -72,6 +72,12 @@ pub struct ReplayPolicy {
     #[schemars(length(max = 7), extend("x-kubernetes-list-type" = "set"))]
     pub allowed_targets: Option<Vec<TargetKind>>,
 
+    /// Only on Kafka. States: only the last record of a key counts, so replays and recovery leave out outdated records.
+    /// Events: every record counts, so they move all. Default: records that are or may be outdated stay, and the replay
+    /// reports them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub messages_are: Option<MessageMeaning>,
+
     /// Whether expressions and samples may read bodies. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_body: bool,
@@ -190,6 +196,15 @@ impl ReplayPolicy {
             audit: self.audit.unwrap_or_default(),
         }
     }
+}
+
+/// Whether a message replaces the earlier ones with its key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum MessageMeaning {
+    /// It replaces them, as in "the address is A".
+    States,
+    /// It adds to them, as in "add 5".
+    Events,
 }
 
 /// Where a replay moves messages to.

@@ -1,6 +1,7 @@
 //! Reads the work topics into a history, within limits of bytes and time. What it can't read stays unknown.
 
-use std::ops::ControlFlow;
+use std::collections::BTreeMap;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use futures::{StreamExt, stream};
 use redrive_brokers::interface::{BrokerError, RecordLogs};
 use redrive_dead_letter::kafka::record::{Record, ReplayedCopy};
-use redrive_replay::keys::{KeyRecords, LogRange, OutdatedSelector, SharedKeyRecords, UnknownReason};
+use redrive_replay::keys::{KeyRecords, LogRange, NextRead, SharedKeyRecords, UnknownReason};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -23,6 +24,13 @@ const LAST_READ_LIMIT: Duration = Duration::from_secs(5);
 
 /// Adds a record of a topic to a history.
 type RecordTaker = fn(&mut KeyRecords, &str, &Record);
+
+struct TopicEnds {
+    /// The offsets of each partition, up to its oldest open transaction.
+    stable: BTreeMap<i32, Range<i64>>,
+    /// Where each partition ended a moment before.
+    written: BTreeMap<i32, i64>,
+}
 
 pub(super) struct LogReader<'a> {
     pub(super) logs: &'a dyn RecordLogs,
@@ -39,8 +47,11 @@ impl LogReader<'_> {
                 self.key_records.write().coverage.fail(topic, UnknownReason::NoOffset);
                 continue;
             }
-            match self.logs.ranges(topic).await {
-                Ok(ranges) => has_records |= self.key_records.write().open_work_topic(topic, &ranges),
+            match self.read_ends(topic).await {
+                Ok(ends) => {
+                    has_records |= self.key_records.write().open_work_topic(topic, &ends.stable);
+                    self.read_pending(topic, &ends).await?;
+                }
                 Err(error) => self.on_error(topic, error)?,
             }
         }
@@ -54,13 +65,51 @@ impl LogReader<'_> {
         Ok(has_records)
     }
 
-    /// Only a selection that depends on the result fails, and only with an error that another attempt can avoid.
+    /// In this order, no record is behind the stable offsets unless a transaction is open.
+    async fn read_ends(&self, topic: &str) -> Result<TopicEnds, BrokerError> {
+        let written = self.logs.written_ends(topic).await?;
+        Ok(TopicEnds { stable: self.logs.ranges(topic).await?, written })
+    }
+
+    /// Reads the records behind open transactions.
+    async fn read_pending(&self, topic: &str, ends: &TopicEnds) -> Result<(), BrokerError> {
+        let ranges = ends.stable.iter().filter_map(|(partition, stable)| {
+            let offsets = stable.end..*ends.written.get(partition)?;
+            (!offsets.is_empty()).then(|| LogRange {
+                topic: topic.to_owned(),
+                partition: *partition,
+                offsets,
+            })
+        });
+        let ranges = Vec::from_iter(ranges);
+        let (mut pending, bytes) = (Vec::new(), AtomicU64::new(0));
+        let mut add = |record: Record| {
+            pending.extend(self.key_records.write().to_pending(topic, &record));
+            count_bytes(&record, &bytes)
+        };
+        let read = async {
+            for range in &ranges {
+                if self.logs.read_uncommitted(range, &mut add).await?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
+            }
+            Ok(ControlFlow::Continue(()))
+        };
+        match timeout(TIME_LIMIT, read).await.unwrap_or(Ok(ControlFlow::Break(()))) {
+            Ok(ControlFlow::Continue(())) => self.key_records.write().set_pending(topic, pending),
+            Ok(ControlFlow::Break(())) => {
+                self.key_records.write().coverage.fail(topic, UnknownReason::OpenTransaction);
+            }
+            Err(error) => self.on_error(topic, error)?,
+        }
+        Ok(())
+    }
+
+    /// Fails only with an error that another attempt can avoid.
     fn on_error(&self, topic: &str, error: BrokerError) -> Result<(), BrokerError> {
         let mut key_records = self.key_records.write();
         let why = match error {
-            _ if error.is_transient() && key_records.selector != OutdatedSelector::Include => {
-                return Err(error);
-            }
+            _ if error.is_transient() => return Err(error),
             BrokerError::Forbidden { .. } => UnknownReason::Forbidden,
             BrokerError::NotFound { .. } => UnknownReason::Expired,
             _ => UnknownReason::Unreadable,
@@ -77,11 +126,7 @@ impl LogReader<'_> {
             timeout(TIME_LIMIT, self.read_recent_failures()).await.unwrap_or(Ok(ControlFlow::Break(())));
         let gap = match read {
             Ok(flow) => gap.or(flow.is_break().then_some(UnknownReason::ReadLimit)),
-            Err(error)
-                if self.key_records.read().selector != OutdatedSelector::Include && error.is_transient() =>
-            {
-                return Err(error);
-            }
+            Err(error) if error.is_transient() => return Err(error),
             Err(_) => Some(UnknownReason::Unreadable),
         };
         self.key_records.write().end_failures(gap);
@@ -98,15 +143,17 @@ impl LogReader<'_> {
         let read = async {
             loop {
                 let ranges = self.key_records.read().coverage.older_ranges();
-                if !ranges.is_empty() {
-                    if self.read_ranges(ranges, KeyRecords::add_record, &bytes).await?.is_break() {
-                        return Ok(());
-                    }
-                } else if self.key_records.write().trace_copies() {
-                    self.open(target).await?;
-                    self.update_failures(None).await?;
-                } else {
+                if self.read_ranges(ranges, KeyRecords::add_record, &bytes).await?.is_break() {
                     return Ok(());
+                }
+                let next = self.key_records.write().next_read();
+                match next {
+                    NextRead::Older => {}
+                    NextRead::Again => {
+                        self.open(target).await?;
+                        self.update_failures(None).await?;
+                    }
+                    NextRead::None => return Ok(()),
                 }
             }
         };
@@ -201,15 +248,20 @@ impl LogReader<'_> {
         let topics = self.key_records.read().coverage.open_topics();
         let bytes = AtomicU64::new(0);
         for topic in topics {
-            let ranges = match self.logs.ranges(&topic).await {
-                Ok(current) => self.key_records.write().coverage.newer_ranges(&topic, &current),
-                Err(error) => self.on_error(&topic, error).map(|()| Vec::new())?,
+            let ends = match self.read_ends(&topic).await {
+                Ok(ends) => ends,
+                Err(error) => {
+                    self.on_error(&topic, error)?;
+                    continue;
+                }
             };
+            let ranges = self.key_records.write().coverage.newer_ranges(&topic, &ends.stable);
             let read =
                 timeout(TIME_LIMIT, self.read_ranges(ranges, KeyRecords::add_new_record, &bytes)).await;
             if read.unwrap_or(Ok(ControlFlow::Break(())))?.is_break() {
                 self.key_records.write().coverage.fail(&topic, UnknownReason::ReadLimit);
             }
+            self.read_pending(&topic, &ends).await?;
         }
         Ok(())
     }
@@ -239,7 +291,7 @@ impl KeyRecordUpdates {
     pub async fn update(&self) -> Result<(), BrokerError> {
         let mut last = self.last.lock().await;
         let is_due = last.is_none_or(|last| last.elapsed() >= UPDATE_INTERVAL);
-        if is_due && self.key_records.read().selector == OutdatedSelector::Exclude {
+        if is_due && self.key_records.read().selector.takes_only_current() {
             let began = Instant::now();
             LogReader { logs: &*self.logs, key_records: &self.key_records }.read_on().await?;
             *last = Some(began);

@@ -37,6 +37,10 @@ pub struct KeyRecordRead {
     pub reads_work_topics: bool,
     /// Whether a compacted target changes the selector, because no user reviews the plan.
     pub protects_compacted: bool,
+    /// Whether groups in which the records have not failed get them too.
+    pub has_other_groups: bool,
+    /// The maximum number of records that move.
+    pub limit: Option<u64>,
     pub frameworks: FrameworkTable,
     /// For the dead letters that name no topic.
     pub work_topic: String,
@@ -60,6 +64,8 @@ impl KeyRecordRead {
             selector: OutdatedSelector::Include,
             reads_work_topics: true,
             protects_compacted: false,
+            has_other_groups: false,
+            limit: None,
             frameworks,
             work_topic: work_topic.cloned().unwrap_or_default(),
             target: None,
@@ -81,6 +87,8 @@ impl KeyRecordRead {
         Self {
             selector: run.outdated,
             protects_compacted: run.criteria.recovery.is_some(),
+            has_other_groups: run.asked.allow_fanout && target.is_some(),
+            limit: run.limits.messages,
             target: target.filter(|topic| !topic.is_empty()).cloned(),
             ids: run.criteria.message_ids.iter().cloned().collect(),
             ..Self::new(run.frameworks.clone(), work_topic, run.limits.scan, find_role)
@@ -134,7 +142,9 @@ impl KeyRecordRead {
             scan = queue.scan(self.scan_limit, stop, scan.visitor).await?;
         }
         let mut gap = (scan.counts.read >= self.scan_limit).then_some(UnknownReason::ReadLimit);
-        let key_records = SharedKeyRecords::new(KeyRecords::new(scan.visitor.letters, self.selector));
+        let mut key_records = KeyRecords::new(scan.visitor.letters, self.selector);
+        (key_records.has_other_groups, key_records.limit) = (self.has_other_groups, self.limit);
+        let key_records = SharedKeyRecords::new(key_records);
         if self.reads_work_topics || self.selector != OutdatedSelector::Include {
             if let Some(end) = queue.end_offsets() {
                 key_records.write().follow_dead_letters(queue.name(), &end.offsets);

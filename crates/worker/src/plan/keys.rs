@@ -21,7 +21,6 @@ pub(super) fn key_findings<'a>(counter: &'a SelectionCounter, run: &RunSettings)
         counts,
         selector,
         names: run.names,
-        is_automatic: run.criteria.recovery.is_some(),
         is_replay: ReplayOperation::of(run) == ReplayOperation::Replay,
     })
 }
@@ -45,10 +44,14 @@ pub(super) fn add_key_findings(findings: &mut Vec<Finding>, keys: &KeyFindings<'
 }
 
 pub(super) fn to_planned_keys(keys: &KeyFindings<'_>) -> PlannedKeys {
+    let positive = |count: u64| (count > 0).then(|| count.cast_signed());
     PlannedKeys {
         outdated: keys.counts.outdated.cast_signed(),
         unknown: keys.counts.unknown().cast_signed(),
         following: keys.counts.following.cast_signed(),
         traced: keys.counts.traced.cast_signed(),
+        keyed: Some(keys.counts.keyed.cast_signed()),
+        copies: positive(keys.counts.copies),
+        differing: positive(keys.counts.differing + keys.counts.damaged),
     }
 }

@@ -46,7 +46,7 @@ impl WorkerPlan {
                 Some(self.run.limits.messages.map_or(planned, |limit| limit.min(planned)));
         }
         let StoredFacts { routes, allows_compaction, .. } = self.shown.facts().into_owned();
-        if allows_compaction {
+        if allows_compaction && self.run.outdated.takes_all() {
             self.run.outdated = OutdatedSelector::Exclude;
         }
         self.run.planned = PlannedFacts {

@@ -65,6 +65,7 @@ fn to_stay_reason(why: KeptReason) -> Option<StayReason> {
         KeptReason::TooManyReplays => Some(StayReason::TooManyReplays),
         KeptReason::UnknownOrigin => Some(StayReason::UnknownOrigin),
         KeptReason::Incompatible => Some(StayReason::Incompatible),
+        KeptReason::MayOverwrite => Some(StayReason::MayOverwrite),
         KeptReason::Unmovable => Some(StayReason::Unmovable),
         _ => None,
     }

@@ -2,7 +2,6 @@
 
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::keys::OutdatedSelector;
 use redrive_replay::plan::preflight::STAYING_FINDINGS;
 use redrive_replay::settings::ReplayTarget;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
@@ -127,7 +126,7 @@ pub(crate) fn at_end(
         // If the selection may differ from the plan's, or a crash has used up the limit, only a shorter queue proves a loss.
         let is_uncertain = plan.shown.cut_off.is_none()
             || progress.max_duplicates() > 0
-            || plan.run.outdated != OutdatedSelector::Include;
+            || plan.shown.keys.is_some() && !plan.run.outdated.selects_all();
         let shrunk = progress.fence.as_ref().map_or(0, |fence| (plan.shown.in_queue - fence.count).max(0));
         let proven = if is_uncertain { shrunk + progress.disappeared.unwrap_or_default() } else { i64::MAX };
         progress.disappeared = Some((shortfall - refused).min(proven)).filter(|count| *count > 0);

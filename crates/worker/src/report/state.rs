@@ -53,7 +53,7 @@ pub(crate) struct Conclusion {
     pub unfinished: Option<u64>,
     /// Originals that are in the queue again, beyond those that the engine has counted.
     pub leftovers: u64,
-    /// Moved records that are outdated, beyond those that the run has counted.
+    /// Records that have become outdated just before they moved.
     pub outdated: u64,
     pub causes: Vec<CauseResult>,
 }
@@ -73,7 +73,6 @@ impl WorkerState {
                 moved_for_deadline: 0,
             },
             replayed_by_cause: to_replayed_by_cause(&plan.causes, &saved.causes),
-            replayed_outdated: count(saved.replayed_outdated),
             ..PartState::default()
         };
         Self {
@@ -89,7 +88,11 @@ impl WorkerState {
             },
             target_depth_before: saved.target_depth_before,
             last_checkpoint: saved.last_checkpoint.clone(),
-            conclusion: Conclusion { stayed: saved.stayed_because.clone(), ..Conclusion::default() },
+            conclusion: Conclusion {
+                stayed: saved.stayed_because.clone(),
+                outdated: count(saved.replayed_outdated),
+                ..Conclusion::default()
+            },
             outcome: saved.outcome.clone(),
         }
     }
@@ -101,7 +104,7 @@ impl WorkerState {
         let mut status = ReplayProgress {
             returned: positive(part.findings.returned),
             unfinished: positive(conclusion.unfinished.unwrap_or(part.findings.unfinished)),
-            replayed_outdated: positive(part.replayed_outdated + conclusion.outdated),
+            replayed_outdated: positive(conclusion.outdated),
             harmful_rate: part.findings.harmful_rate.map(u32::cast_signed),
             headers_dropped: part.findings.has_dropped_headers,
             unverified_exits: exits.causes.iter().cloned().collect(),

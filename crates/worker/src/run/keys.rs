@@ -6,7 +6,7 @@ use redrive_brokers::interface::ScanError;
 use redrive_dead_letter::kafka::record::RecordPosition;
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
-use redrive_replay::keys::{KeySequence, LetterRole, OutdatedSelector};
+use redrive_replay::keys::{KeySequence, LetterRole};
 use redrive_replay::settings::RunFence;
 use redrive_resources::ReplayOperation;
 use tokio_util::sync::CancellationToken;
@@ -22,11 +22,19 @@ impl ReplayTask {
         shown.keys.as_ref().map_or(shown.end_offsets.is_some(), |keys| keys.following > 0)
     }
 
-    fn needs_key_records(&self) -> bool {
+    fn needs_work_topics(&self) -> bool {
         let WorkerPlan { run, shown, .. } = &self.plan;
-        let has_concerns = self.has_shared_keys() || shown.keys.is_some() && run.criteria.recovery.is_some();
-        run.outdated != OutdatedSelector::Include
-            || has_concerns && ReplayOperation::of(run) == ReplayOperation::Replay
+        let Some(keys) = &shown.keys else { return !run.outdated.takes_all() && shown.end_offsets.is_some() };
+        // A plan that is not exact selects again, and must leave out the same records.
+        let may_select_others = shown.exact.is_none() && !run.outdated.selects_all();
+        let checks_keys = !run.outdated.takes_all() && (keys.keyed != Some(0) || may_select_others);
+        checks_keys || keys.traced > 0 || keys.differing.is_some()
+    }
+
+    fn needs_key_records(&self) -> bool {
+        let has_copies = self.plan.shown.keys.as_ref().is_some_and(|keys| keys.copies.is_some());
+        let is_replay = ReplayOperation::of(&self.plan.run) == ReplayOperation::Replay;
+        self.needs_work_topics() || is_replay && (self.has_shared_keys() || has_copies)
     }
 
     /// In the adaptive pace, the last record of a key must wait for those that an earlier worker has moved.
@@ -42,10 +50,8 @@ impl ReplayTask {
         if !self.needs_key_records() {
             return Ok(());
         }
-        let has_traced = self.plan.shown.keys.as_ref().is_some_and(|keys| keys.traced > 0);
         let read = KeyRecordRead {
-            // Recovery reports how many outdated records it has moved.
-            reads_work_topics: has_traced || self.plan.run.criteria.recovery.is_some(),
+            reads_work_topics: self.needs_work_topics(),
             protects_compacted: false,
             ..self.to_key_record_read()?
         };
@@ -69,8 +75,7 @@ impl ReplayTask {
 
     /// One position for each moved record that has followed a newer one.
     pub(super) fn overwritten_records(&self) -> Vec<RecordPosition> {
-        let list =
-            |updates: &Arc<KeyRecordUpdates>| updates.key_records.read().overwritten_records().to_vec();
+        let list = |updates: &Arc<KeyRecordUpdates>| updates.key_records.read().overwritten_records();
         self.discovered.key_records.as_ref().map(list).unwrap_or_default()
     }
 

@@ -197,6 +197,11 @@ impl MessageVisitor for SurveyReader {
                 }
                 self.add(if over_limit { SurveyItem::Poison(paced.id) } else { SurveyItem::Waiting(paced) });
             }
+            // A further copy of a record takes its turn, and is then settled without a publish.
+            Some(MessageDecision::Discard) => {
+                self.below_limit -= 1;
+                self.add(SurveyItem::Waiting(paced));
+            }
             _ if has_returned => {
                 self.add(SurveyItem::Returned { message: paced, has_headers: replayed_at.is_some() })
             }

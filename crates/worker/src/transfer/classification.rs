@@ -7,7 +7,6 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use redrive_brokers::interface::{Delivered, PendingPublish, Transfer};
-use redrive_dead_letter::broker_rules::record_key;
 use redrive_dead_letter::edit::{AppliedEdit, EditRecord};
 use redrive_dead_letter::kafka::record::RecordPosition;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
@@ -37,8 +36,8 @@ pub(super) struct MessageContent {
     pub(super) cause: Option<u8>,
     /// Its position in an exact plan.
     pub(super) position: Option<PlanPosition>,
-    /// Its id, if it is a record with a key.
-    pub(super) keyed_record: Option<RecordPosition>,
+    /// Its id, if it is a record.
+    pub(super) record: Option<RecordPosition>,
     /// The message to publish; `None` for a discard that keeps no original, and while the publish is in flight.
     pub(super) outgoing: Option<Arc<PendingPublish>>,
     /// The message as it was read, without its body.
@@ -205,7 +204,7 @@ impl Classification {
         MessageContent {
             part,
             cause,
-            keyed_record: keyed_record(message),
+            record: message.origin.kafka().map(|record| record.position),
             original,
             past,
             ..MessageContent::default()
@@ -337,11 +336,6 @@ impl Classification {
 fn stable_name(message: &Message) -> Option<String> {
     let sequence = || message.origin.dlq_sequence().map(|sequence| format!("DLQ sequence {sequence}"));
     message.properties.message_id.clone().or_else(sequence)
-}
-
-fn keyed_record(message: &Message) -> Option<RecordPosition> {
-    record_key(message)?;
-    Some(message.origin.log_position()?.1)
 }
 
 fn without_body(message: &Message) -> Message {

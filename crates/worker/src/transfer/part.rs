@@ -8,7 +8,6 @@ use redrive_dead_letter::cause::Cause;
 use redrive_dead_letter::failure::FailureContext;
 use redrive_dead_letter::kafka::record::RecordPosition;
 use redrive_dead_letter::message::Message;
-use redrive_replay::keys::KeyState;
 use redrive_replay::selection::classifier::MessageClassifier;
 
 use super::checklist::SharedChecklist;
@@ -39,13 +38,7 @@ pub(super) struct PartTracking {
 }
 
 impl PartTracking {
-    /// `record` is the id of a dead letter with a key.
-    pub(super) fn is_outdated(&self, record: RecordPosition) -> bool {
-        let state = self.key_records.as_ref().and_then(|updates| updates.key_records.read().state_at(record));
-        matches!(state, Some(KeyState::Outdated(_)))
-    }
-
-    /// Whether the selector for outdated records no longer takes it.
+    /// Whether the selector for outdated records no longer takes the dead letter with this id.
     pub(super) fn leaves_outdated(&self, record: RecordPosition) -> bool {
         self.key_records.as_ref().is_some_and(|updates| {
             let key_records = updates.key_records.read();

@@ -51,8 +51,6 @@ pub(super) struct AssignedMessages {
     pub(super) fingerprints: Vec<Fingerprint>,
     /// This target's share of the replay's message limit.
     pub(super) within_limit: usize,
-    /// The messages for which only their sender has named this target.
-    pub(super) unverified: u64,
     causes: CauseStatistics,
     by_work_queue: BTreeMap<Option<String>, u64>,
     /// The other queues to which their exchanges route them.
@@ -65,7 +63,6 @@ impl AssignedMessages {
             counter,
             fingerprints: Vec::new(),
             within_limit: 0,
-            unverified: 0,
             causes: CauseStatistics::default(),
             by_work_queue: BTreeMap::new(),
             other_receivers: BTreeSet::new(),
@@ -160,6 +157,8 @@ pub(super) struct TargetAssignment {
     pub(super) to: ReplayTo,
     /// `None` if only the check of each part finds out whether its target exists.
     existing_queues: Option<BTreeSet<String>>,
+    /// The queues that are known to send their dead letters to this one.
+    sources: Vec<String>,
     pub(super) fence: RunFence,
     groups: SeenGroups,
     limit: u64,
@@ -189,6 +188,7 @@ impl TargetAssignment {
             first_messages: Vec::new(),
             queue,
             new_counter,
+            sources: selection.queues().queue_routes().work_queues,
             selection,
             to,
             existing_queues,
@@ -334,6 +334,11 @@ impl TargetAssignment {
         }
     }
 
+    /// Whether only the sender of a message has named this target, which is no known source of the queue.
+    fn may_be_forged(&self, message: &Message, target: &String) -> bool {
+        message.origin.is_target_unverified(target) && !self.sources.contains(target)
+    }
+
     /// `None` after counting the message as unplanned.
     fn choose_target(
         &mut self,
@@ -342,6 +347,12 @@ impl TargetAssignment {
         collected: Option<&CurrentRoute>,
     ) -> Option<String> {
         let staying = match (&self.to, failed_in, collected) {
+            (ReplayTo::WorkQueue {}, Some(queue), _) if self.may_be_forged(message, &queue) => {
+                let claimed = &mut self.unplanned.claimed_targets;
+                let is_listed =
+                    claimed.len() < MAX_NAMED_QUEUES || claimed.contains_key(&Some(queue.clone()));
+                claimed.entry(is_listed.then_some(queue)).or_default()
+            }
             (ReplayTo::WorkQueue {}, Some(queue), _) => return Some(queue),
             (ReplayTo::WorkQueue {}, None, Some(_)) => &mut self.unplanned.collected,
             (ReplayTo::WorkQueue {}, None, None) => match missing_target(message, &self.queue.frameworks) {
@@ -371,8 +382,6 @@ impl TargetAssignment {
         ParsedValues { fingerprint, cause, .. }: ParsedValues,
         failed_in: Option<String>,
     ) {
-        let is_unverified =
-            self.to == (ReplayTo::WorkQueue {}) && message.origin.is_target_unverified(&target);
         let messages = match self.targets.entry(target) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => match (self.new_counter)(new.key()) {
@@ -383,7 +392,6 @@ impl TargetAssignment {
                 }
             },
         };
-        messages.unverified += u64::from(is_unverified);
         if messages.fingerprints.len() < MAX_EXACT_PLAN {
             messages.fingerprints.push(fingerprint);
         }

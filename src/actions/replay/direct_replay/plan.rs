@@ -20,7 +20,6 @@ use redrive_replay::settings::{ReplayTarget, RunFence};
 use redrive_resources::{
     DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayTo, RunName,
 };
-use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
@@ -244,13 +243,6 @@ impl PartPlanner {
             && part.replay.finding(FindingCode::TargetMissing).is_some()
     }
 
-    /// The finding that the counter of a part can't make, because it does not know the other queues.
-    fn writer_finding(&self, target: &str, messages: &AssignedMessages) -> Option<Finding> {
-        let sources = self.surroundings.attribution.queue_routes().work_queues;
-        unverified_target_finding(target, messages.unverified)
-            .filter(|_| sources.iter().all(|source| source != target))
-    }
-
     fn start_assignment(
         self: Arc<Self>,
         whole: RunSettings,
@@ -351,7 +343,6 @@ impl PartPlanner {
             _ if self.spec.to() == (ReplayTo::WorkQueue {}) => messages.assumed_source_finding(target, words),
             _ => messages.work_queues_finding(target, words),
         };
-        let writers = self.writer_finding(target, &messages);
         if messages.counter.groups.is_empty() {
             run.criteria.fingerprints = messages.fingerprints;
         } else {
@@ -365,7 +356,7 @@ impl PartPlanner {
         let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
         // The warnings about unplanned messages cover all parts.
         shown.findings.retain(|finding| finding.code != FindingCode::ReadIncomplete);
-        shown.add_findings(work_queues.into_iter().chain(writers));
+        shown.add_findings(work_queues);
         for finding in shown.findings.iter_mut().filter(|finding| finding.code == FindingCode::TargetMissing)
         {
             finding.message += &suggest_nearest(target, self.surroundings.other_queues.iter().cloned());
@@ -397,12 +388,4 @@ impl PartPlanner {
         let counted = (!check.facts().is_refused).then_some(counted);
         complete_plan(open, run, &*check, counted, self.made, words).await
     }
-}
-
-fn unverified_target_finding(target: &str, count: u64) -> Option<Finding> {
-    let message = format!(
-        "some messages name {target:?} in their own body or attributes ({count} in all). Anyone who may send to this \
-         queue can forge that: check that you expect this target"
-    );
-    (count > 0).then(|| Finding::warning(FindingCode::TargetFromMessage, message))
 }

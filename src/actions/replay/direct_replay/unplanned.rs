@@ -49,6 +49,8 @@ pub(crate) struct UnplannedMessages {
     pub(super) without_target: BTreeMap<MissingTarget, u64>,
     /// Messages by the target that they name, which has turned out not to exist.
     pub(super) deleted_targets: BTreeMap<String, u64>,
+    /// Messages by the target that only their sender has named. `None` stands for all further targets.
+    pub(super) claimed_targets: BTreeMap<Option<String>, u64>,
     /// Messages behind one of their group that stays.
     pub(super) blocked: u64,
     pub(super) after_cut_off: u64,
@@ -140,7 +142,14 @@ impl UnplannedMessages {
                 words.messages
             )
         });
-        missing.chain(deleted).collect()
+        let claimed = self.claimed_targets.iter().map(|(target, count)| {
+            format!(
+                "some {} stay, because only their own body or attributes name {}, and any sender can forge those: if you expect that target, {choose_target}, or --to function:NAME for a function ({count} in all)",
+                words.messages,
+                target.as_ref().map_or_else(|| "their target".to_owned(), |name| format!("{name:?} as their target"))
+            )
+        });
+        missing.chain(deleted).chain(claimed).collect()
     }
 
     fn route_reasons<'a>(&self, is_form: bool) -> [(u64, &'a str); 3] {

@@ -1,7 +1,7 @@
 //! Checks dead-letter topics, their ledgers, and the consumers of replayed records.
 
 use redrive_brokers::interface::{BrokerError, BrokerStorage, DeadLetterTopics, LedgerState};
-use redrive_resources::{OutdatedRecords, RetryPipeline, RetryPipelineSpec};
+use redrive_resources::{MessageMeaning, RetryPipeline, RetryPipelineSpec};
 use redrive_topology::finding::Severity;
 
 use super::part::{CheckedPart, PartState};
@@ -22,7 +22,7 @@ pub(super) async fn check(
     let mut parts = check_topic(topics, &topic, Some(&spec.source.queue.name)).await?;
     parts.extend(check_ledger(topics, &topic, topics.ledger(&topic).await).await);
     parts.push(check_consumers(topics, spec).await);
-    parts.extend(check_outdated_choice(spec));
+    parts.push(check_outdated_choice(spec));
     Ok(PipelineCheckReport::new(pipeline, parts, cluster))
 }
 
@@ -113,21 +113,20 @@ fn describe_ledger(ledger: Result<LedgerState, BrokerError>) -> CheckedPart {
     CheckedPart::of("ledger", result)
 }
 
-/// Only the team knows whether a later record replaces an earlier one. A note keeps the exit code for released pipelines.
-fn check_outdated_choice(spec: &RetryPipelineSpec) -> Option<CheckedPart> {
-    let (state, message) = match spec.recovery.as_ref()?.select.as_ref().and_then(|select| select.outdated) {
+/// Only the team knows whether a later record replaces an earlier one.
+fn check_outdated_choice(spec: &RetryPipelineSpec) -> CheckedPart {
+    let (state, message) = match spec.replay_policy.as_ref().and_then(|policy| policy.messages_are) {
         None => (
             PartState::Note,
-            "recovery also replays records whose key has a newer record, unless the target is compacted. Decide: set \
-             recovery.select.outdated to Exclude if a record replaces the state of its key, or to Include if every record counts",
+            "they stay by default, as do the records that Redrive can't check. Set replayPolicy.messagesAre to States if \
+             only the last record of a key counts, or to Events if every record counts",
         ),
-        Some(OutdatedRecords::Include) => {
-            (PartState::Works, "recovery replays them, unless the target is compacted")
+        Some(MessageMeaning::States) => (PartState::Works, "replays leave them out"),
+        Some(MessageMeaning::Events) => {
+            (PartState::Works, "replays move them, unless the target is compacted")
         }
-        Some(OutdatedRecords::Exclude) => (PartState::Works, "recovery leaves them"),
-        Some(OutdatedRecords::Only) => (PartState::Note, "recovery replays no other records"),
     };
-    Some(CheckedPart::new("outdated records", state, message))
+    CheckedPart::new("outdated records", state, message)
 }
 
 async fn check_consumers(topics: &dyn DeadLetterTopics, spec: &RetryPipelineSpec) -> CheckedPart {

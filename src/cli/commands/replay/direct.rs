@@ -253,7 +253,7 @@ async fn plan_and_run(
 ) -> Result<CommandOutcome, CommandError> {
     let mut direct = match DirectReplay::plan(
         &chosen.queue,
-        broker,
+        broker.clone(),
         spec,
         SettingNames::Flags,
         archive_directory,
@@ -269,7 +269,16 @@ async fn plan_and_run(
     }
     direct.may_discard_retries = arguments.direct.discard_retries;
     let is_copy_due = arguments.broker.has_ledger_file() && ledger_copy::announce(chosen).await;
-    let ending = review_and_run(arguments, spec, chosen, direct).await?;
+    let warnings = describe_unplanned(&direct, chosen.capabilities());
+    print(&(describe_plans(arguments, spec, chosen, &direct).await? + &warnings));
+    let replays = direct.parts.iter().map(|part| &part.replay).filter(|_| direct.refusal().is_none());
+    let answer = chosen.stop.run_until_cancelled(super::outdated::ask_to_include(arguments, replays)).await;
+    if let Some(outdated) = answer.ok_or(ReplayStartError::Interrupted)?? {
+        drop(direct);
+        let spec = DlqReplaySpec { select: spec.with_outdated(outdated).select, ..spec.clone() };
+        return Box::pin(plan_and_run(arguments, &spec, chosen, broker, archive_directory)).await;
+    }
+    let ending = review_and_run(arguments, spec, chosen, direct, &warnings).await?;
     if is_copy_due {
         ledger_copy::report(chosen).await;
     }
@@ -281,11 +290,10 @@ async fn review_and_run(
     spec: &DlqReplaySpec,
     chosen: &ChosenQueue,
     mut direct: DirectReplay,
+    warnings: &str,
 ) -> Result<CommandOutcome, CommandError> {
     let capabilities = chosen.capabilities();
     let words = capabilities.words;
-    let warnings = describe_unplanned(&direct, capabilities);
-    print(&(describe_plans(arguments, spec, chosen, &direct).await? + &warnings));
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
     let untouched = |why: &str| refuse_start(spec, why, words);
     if replays.is_empty() {
@@ -329,7 +337,7 @@ async fn review_and_run(
         Err(error) => return Ok(untouched(&error.to_string())),
     };
     let ending = run_parts(arguments, &direct, chosen, &audit_file).await;
-    print(&warnings);
+    print(warnings);
     Ok(if warnings.is_empty() { ending } else { ending.max(CommandOutcome::WithFailures) })
 }
 

@@ -9,7 +9,7 @@ use redrive_brokers::interface::Capabilities;
 use redrive_dead_letter::cause::row::CauseRow;
 use redrive_dead_letter::words::capitalized;
 use redrive_resources::conditions::ReplayReason;
-use redrive_resources::{DlqReplay, Duration};
+use redrive_resources::{DlqReplay, Duration, OutdatedRecords};
 use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
@@ -48,14 +48,21 @@ pub(super) async fn run(
     let mut interrupted = Box::pin(interruption()?);
     let mut screen = arguments.screen(&manifest, capabilities);
     screen.text.causes = read_causes(cluster, &manifest, &mut interrupted).await?;
-    let mut replay = create(cluster, manifest, arguments.name.is_none()).await?;
+    let mut replay = create(cluster, manifest.clone(), arguments.name.is_none()).await?;
     let name = replay.name_any();
     let reviewed = review(arguments, cluster, screen, &mut replay, &mut interrupted, capabilities).await;
-    if let Some(ended) = reviewed.transpose() {
-        if let Err(error) = delete_unstarted(cluster, &name).await {
-            eprintln!("warning: dlqreplay/{name} was not deleted: {}", CommandError::from(error));
+    if !matches!(reviewed, Ok(Review::Start))
+        && let Err(error) = delete_unstarted(cluster, &name).await
+    {
+        eprintln!("warning: dlqreplay/{name} was not deleted: {}", CommandError::from(error));
+    }
+    match reviewed? {
+        Review::Start => {}
+        Review::End(ending) => return Ok(ending),
+        Review::PlanAgain(outdated) => {
+            manifest.spec.select = manifest.spec.with_outdated(outdated).select;
+            return Box::pin(run(arguments, cluster, manifest, capabilities)).await;
         }
-        return ended;
     }
     control(cluster, &name, ReplayAction::Resume).await?;
     let mut screen = arguments.screen(&replay, capabilities);
@@ -90,7 +97,15 @@ async fn read_causes(
     }
 }
 
-/// Updates `replay` with its plan. Returns `None` if the replay should start.
+/// What follows the plan.
+enum Review {
+    Start,
+    End(CommandOutcome),
+    /// The user has decided on the records that the plan holds.
+    PlanAgain(OutdatedRecords),
+}
+
+/// Updates `replay` with its plan.
 async fn review(
     arguments: &ReplayArguments,
     cluster: &Connected,
@@ -98,14 +113,14 @@ async fn review(
     replay: &mut DlqReplay,
     interrupted: &mut (impl Future<Output = ()> + Unpin),
     capabilities: Capabilities,
-) -> Result<Option<CommandOutcome>, CommandError> {
+) -> Result<Review, CommandError> {
     let words = capabilities.words;
     let ending;
     (*replay, ending) = unless(&mut *interrupted, screen.watch(cluster, replay, Until::Planned)).await?;
     drop(screen);
     let operation = replay.spec.operation();
     if ending == CommandOutcome::Success && replay.finding(FindingCode::NoSuchCause).is_some() {
-        return Ok(Some(refused(
+        return Ok(Review::End(refused(
             "--cause selects no message: `redrive inspect` shows the causes in the queue",
         )));
     }
@@ -117,9 +132,14 @@ async fn review(
         let result =
             if is_preview { text::dry_run(operation, words) } else { text::summary(replay, summary, words) };
         print(&text::wrap_for(&std::io::stdout(), result));
-        return Ok(Some(ending));
+        return Ok(Review::End(ending));
     }
-    unless(interrupted, confirm_start(arguments, &[replay], capabilities)).await.map(|()| None)
+    if let Some(outdated) =
+        unless(&mut *interrupted, super::outdated::ask_to_include(arguments, [&*replay])).await?
+    {
+        return Ok(Review::PlanAgain(outdated));
+    }
+    unless(interrupted, confirm_start(arguments, &[replay], capabilities)).await.map(|()| Review::Start)
 }
 
 async fn unless<T>(

@@ -1,10 +1,13 @@
-//! The two commands that follow a plan with outdated records.
+//! The question and the commands that follow a plan with outdated records.
 
 use std::ffi::OsString;
 
-use redrive_resources::DlqReplay;
+use redrive_resources::{DlqReplay, OutdatedRecords};
 
+use super::ReplayArguments;
 use super::given_flags::GivenFlags;
+use crate::cli::CommandError;
+use crate::cli::confirm::{ask, require_terminal};
 use crate::cli::render::suggested_command::SuggestedCommand;
 
 /// They would repeat a name, or only make another plan.
@@ -13,14 +16,40 @@ const ONE_TIME_FLAGS: [&str; 4] = ["outdated", "dry_run", "name", "archive"];
 /// The flags without a heading that a discard needs.
 const DISCARD_FLAGS: [&str; 5] = ["pipeline", "justification", "from", "watch", "wait"];
 
-/// Empty unless one of the replays would move outdated records together with others.
+const QUESTION: &str = "Does every record count, like \"add 5\", even after a newer one with its key? If only the last \
+                        record of a key counts, like an address, answer no.";
+
+/// Whether the user wants a new plan that includes the records that these plans hold. A script decides with a flag.
+pub(super) async fn ask_to_include<'a>(
+    arguments: &ReplayArguments,
+    replays: impl IntoIterator<Item = &'a DlqReplay>,
+) -> Result<Option<OutdatedRecords>, CommandError> {
+    let may_ask = !arguments.yes && !arguments.dry_run && require_terminal().is_ok();
+    let is_included = may_ask
+        && replays.into_iter().any(DlqReplay::holds_outdated_records)
+        && ask(QUESTION.to_owned()).await?;
+    Ok(is_included.then_some(OutdatedRecords::Include))
+}
+
+#[derive(Clone, Copy)]
+enum Suggestion {
+    Decide,
+    Discard,
+}
+
+/// Empty unless one of the replays holds records, or leaves outdated states behind.
 pub(super) fn suggest_commands<'a>(replays: impl IntoIterator<Item = &'a DlqReplay>) -> String {
-    let has_outdated = replays.into_iter().any(DlqReplay::mixes_outdated_records);
-    has_outdated.then(|| describe_commands(std::env::args_os().skip(1))).flatten().unwrap_or_default()
+    let suggestion = replays.into_iter().find_map(|replay| {
+        let discard = replay.leaves_outdated_states().then_some(Suggestion::Discard);
+        discard.or(replay.holds_outdated_records().then_some(Suggestion::Decide))
+    });
+    suggestion
+        .and_then(|suggestion| describe_commands(suggestion, std::env::args_os().skip(1)))
+        .unwrap_or_default()
 }
 
 /// `None` if this process has not chosen the records of one queue.
-fn describe_commands(words: impl IntoIterator<Item = OsString>) -> Option<String> {
+fn describe_commands(suggestion: Suggestion, words: impl IntoIterator<Item = OsString>) -> Option<String> {
     let given = GivenFlags::parse(words).filter(|given| !given.has("follow"))?;
     let reason = match given.has("pipeline") {
         true if !given.has("justification") => Some(("-j", "REASON")),
@@ -34,11 +63,17 @@ fn describe_commands(words: impl IntoIterator<Item = OsString>) -> Option<String
         (finds_records || DISCARD_FLAGS.contains(&id)) && id != "limit" && !ONE_TIME_FLAGS.contains(&id)
     })?;
     let repeat = |flags| SuggestedCommand::new(&["replay"]).with_quoted(flags);
-    Some(format!(
-        "To replay the others:\n{}To discard the outdated records:\n{}\n",
-        repeat(&replay).with([("--outdated", "exclude")]).with(reason).to_block(),
-        repeat(&discard).with([("--outdated", "only"), ("--to", "discard")]).with(reason).to_block()
-    ))
+    Some(match suggestion {
+        Suggestion::Decide => format!(
+            "If every record counts:\n{}If only the last record of a key counts:\n{}\n",
+            repeat(&replay).with([("--outdated", "include")]).with(reason).to_block(),
+            repeat(&replay).with([("--outdated", "exclude")]).with(reason).to_block()
+        ),
+        Suggestion::Discard => format!(
+            "To discard the outdated records:\n{}\n",
+            repeat(&discard).with([("--outdated", "only"), ("--to", "discard")]).with(reason).to_block()
+        ),
+    })
 }
 
 #[cfg(test)]
@@ -46,7 +81,9 @@ mod tests {
     use super::*;
 
     fn commands(line: &str) -> Vec<String> {
-        let text = describe_commands(line.split(' ').map(OsString::from)).unwrap_or_default();
+        let describe = |suggestion| describe_commands(suggestion, line.split(' ').map(OsString::from));
+        let text =
+            String::from_iter([Suggestion::Decide, Suggestion::Discard].into_iter().filter_map(describe));
         text.replace("\\\n    ", "")
             .lines()
             .filter_map(|line| line.strip_prefix("  redrive replay "))
@@ -61,6 +98,7 @@ mod tests {
                 "replay --queue dlt --broker kafka://k --header a=$b --limit 5 --rate 9 --to topic:retry --yes --dry-run"
             ),
             [
+                "--queue dlt --broker kafka://k --to topic:retry --header 'a=$b' --limit 5 --rate 9 --outdated include",
                 "--queue dlt --broker kafka://k --to topic:retry --header 'a=$b' --limit 5 --rate 9 --outdated exclude",
                 "--queue dlt --broker kafka://k --header 'a=$b' --outdated only --to discard"
             ]
@@ -72,6 +110,7 @@ mod tests {
         assert_eq!(
             commands("replay orders -n shop --dry-run --outdated include"),
             [
+                "orders --namespace shop --outdated include -j REASON",
                 "orders --namespace shop --outdated exclude -j REASON",
                 "orders --namespace shop --outdated only --to discard -j REASON"
             ]

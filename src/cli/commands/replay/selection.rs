@@ -100,7 +100,8 @@ pub(in crate::cli) struct SelectionArguments {
     expression: Option<String>,
 
     /// Only on Kafka: include, exclude or select only the records whose key has a newer record that has not failed. With
-    /// exclude and only, records for which that is unknown are not selected. Default: include.
+    /// exclude and only, records for which that is unknown are not selected. Default: a replay moves only the records that
+    /// are known not to be outdated, unless its pipeline has replayPolicy.messagesAre: Events.
     #[arg(long, value_name = "include|exclude|only", value_parser = outdated_records, help_heading = "Selection")]
     outdated: Option<OutdatedRecords>,
     /// Maximum number of messages to select, in queue order.

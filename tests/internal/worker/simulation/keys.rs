@@ -323,14 +323,38 @@ async fn result_counts_the_records_that_became_outdated_after_the_last_check() {
     assert!(outcome.message.contains(&format!("{late} became outdated")), "{}", outcome.message);
 }
 
+#[rstest]
 #[tokio::test(start_paused = true)]
-async fn recovery_counts_the_outdated_records_that_it_moves() {
+async fn outdated_records_stay_by_default_and_the_replay_is_no_success(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Recovery)] mode: Mode,
+) {
     let shop = Shop::after_outage(Duration::from_millis(1)).await;
     shop.set_fault(|_, _| false);
     shop.produce(3, 9);
-    let replay = shop.plan(Mode::Recovery, json!({})).await;
+    let replay = shop.plan(mode, json!({})).await;
 
-    replay.finish().await;
+    let outcome = replay.finish().await;
+    shop.drain().await;
 
-    assert_eq!(replay.progress().replayed_outdated, Some(VERSIONS.into()));
+    let expected = (0..KEYS).map(|key| (key, if key == 3 { vec![9] } else { Vec::from_iter(0..VERSIONS) }));
+    assert_eq!(shop.applied(), expected.collect());
+    let [stayed] = replay.progress().stayed_because.try_into().unwrap();
+    assert_eq!((stayed.reason, stayed.count), (StayReason::MayOverwrite, VERSIONS.into()));
+    assert_eq!(outcome.result, ReplayReason::CompletedWithFailures);
+}
+
+#[rstest]
+#[tokio::test(start_paused = true)]
+async fn copies_of_a_record_reach_the_consumer_once(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Recovery)] mode: Mode,
+) {
+    let shop = Shop::after_outage(Duration::from_millis(1)).await;
+    shop.set_fault(|_, _| false);
+    let broker = &shop.fixture.broker;
+    broker.messages(DLQ).into_iter().for_each(|copy| broker.publish(DLQ, copy));
+
+    let outcome = shop.replay(mode, json!({})).await;
+
+    assert_eq!(shop.applied(), (0..KEYS).map(|key| (key, Vec::from_iter(0..VERSIONS))).collect());
+    assert_eq!((outcome.result, broker.messages(DLQ).len()), (ReplayReason::Completed, 0));
 }

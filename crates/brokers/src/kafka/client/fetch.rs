@@ -29,12 +29,19 @@ const FETCH_BYTES: i32 = 512 * 1024;
 const THROTTLED_FETCH_BYTES: i32 = 64 * 1024;
 /// Only existing offsets are fetched, so this limits only a read from tiered storage.
 const MAX_WAIT_MILLISECONDS: i32 = 5_000;
-const READ_COMMITTED: i8 = 1;
 const MIN_VERSION: i16 = 4;
 const LAST_VERSION_BY_NAME: i16 = 12;
 const VERSION_BY_ID: i16 = 13;
 
+/// With the numbers of Kafka's protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Isolation {
+    Uncommitted = 0,
+    Committed = 1,
+}
+
 pub(super) struct PartitionFetch {
+    pub(super) isolation: Isolation,
     pub(super) topic: Topic,
     pub(super) partition: i32,
     pub(super) offsets: Range<i64>,
@@ -175,7 +182,7 @@ impl PartitionFetch {
         request.max_wait_ms = MAX_WAIT_MILLISECONDS;
         request.min_bytes = 1;
         request.max_bytes = max_bytes;
-        request.isolation_level = READ_COMMITTED;
+        request.isolation_level = self.isolation as i8;
         request.topics = vec![topic];
         request
     }

@@ -20,6 +20,7 @@ mod tunnel;
 
 pub use self::connection::KafkaClient;
 pub use self::errors::Operation;
+pub(crate) use self::fetch::Isolation;
 pub use self::groups::Group;
 pub(crate) use self::groups::GroupList;
 pub(crate) use self::metadata::LeaderConnection;

@@ -7,15 +7,16 @@ use tokio_util::task::AbortOnDropHandle;
 use super::batches::FetchedBatches;
 use super::connection::KafkaClient;
 use super::errors::{KafkaCall, Operation};
-use super::fetch::PartitionFetch;
+use super::fetch::{Isolation, PartitionFetch};
 use super::metadata::Topic;
 use super::offsets::OffsetRanges;
 use crate::interface::BrokerError;
 
-/// Reads committed records, ordered by partition and offset. It holds up to two fetches and one decoded batch.
+/// Reads records, ordered by partition and offset. It holds up to two fetches and one decoded batch.
 pub struct RecordReader {
     client: KafkaClient,
     topic: Topic,
+    isolation: Isolation,
     /// No range is empty.
     unfetched: OffsetRanges,
     next_fetch: Option<AbortOnDropHandle<Result<FetchedBatches, BrokerError>>>,
@@ -33,14 +34,19 @@ impl KafkaClient {
         position: RecordPosition,
     ) -> Result<Option<Record>, BrokerError> {
         let RecordPosition { partition, offset } = position;
-        let fetch = PartitionFetch { topic: topic.clone(), partition, offsets: offset..offset + 1 };
+        let fetch = PartitionFetch {
+            isolation: Isolation::Committed,
+            topic: topic.clone(),
+            partition,
+            offsets: offset..offset + 1,
+        };
         fetch.run(self.clone()).await?.decode_first().map_err(|error| {
             let reason = format!("the record {partition}:{offset} is unreadable: {error}");
             KafkaCall::Topic(Operation::Read, &topic.name).refused(ErrorCode::CorruptMessage, &reason)
         })
     }
 
-    /// Sends no request. A range must not end after the last stable offset.
+    /// Reads committed records, and sends no request yet. A range must not end after the last stable offset.
     pub async fn read(&self, topic: &Topic, mut ranges: OffsetRanges) -> Result<RecordReader, BrokerError> {
         if topic.allows(Operation::Read) == Some(false) {
             return Err(self.missing_acl(Operation::Read, &topic.name));
@@ -49,6 +55,7 @@ impl KafkaClient {
         Ok(RecordReader {
             client: self.clone(),
             topic: topic.clone(),
+            isolation: Isolation::Committed,
             unfetched: ranges,
             next_fetch: None,
             batches: FetchedBatches::default(),
@@ -59,6 +66,10 @@ impl KafkaClient {
 }
 
 impl RecordReader {
+    pub(crate) fn with_isolation(self, isolation: Isolation) -> Self {
+        Self { isolation, ..self }
+    }
+
     /// `None` once all ranges are read. Expired records are skipped. Safe to cancel, and to repeat after an error.
     pub async fn next(&mut self) -> Result<Option<Record>, BrokerError> {
         loop {
@@ -97,7 +108,12 @@ impl RecordReader {
         if self.next_fetch.is_none()
             && let Some((&partition, offsets)) = self.unfetched.first_key_value()
         {
-            let fetch = PartitionFetch { topic: self.topic.clone(), partition, offsets: offsets.clone() };
+            let fetch = PartitionFetch {
+                isolation: self.isolation,
+                topic: self.topic.clone(),
+                partition,
+                offsets: offsets.clone(),
+            };
             self.next_fetch = Some(AbortOnDropHandle::new(tokio::spawn(fetch.run(self.client.clone()))));
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! Guarantee: the conversion keeps the key, the value and the headers, including nulls, repeated names and their order.
 
+mod failed_record;
 mod failure;
 mod origin;
 mod replay;
@@ -10,6 +11,7 @@ mod rewrite;
 use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 
+pub use self::failed_record::{FailedRecord, ValueRelation, is_rewritten, read_undeserialized};
 pub(crate) use self::failure::lacks_content;
 pub use self::failure::{
     consumer_group, failure_time, is_faithful_copy, is_of_other_group, original_key, replay_warning,

@@ -28,7 +28,8 @@ pub const UNKNOWN_FINDINGS: [FindingCode; 3] =
     [FindingCode::TargetSettingsUnknown, FindingCode::TargetGroupsUnknown, FindingCode::PartitionUnknown];
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
-pub const STAYING_FINDINGS: [FindingCode; 8] = [
+pub const STAYING_FINDINGS: [FindingCode; 9] = [
+    FindingCode::OutdatedHeld,
     FindingCode::GroupBlocked,
     FindingCode::EditNotApplicable,
     FindingCode::Superseded,

@@ -42,10 +42,11 @@ impl Driver<'_> {
     fn keep_content(&mut self, message: ClassifiedMessage) -> EngineEvent {
         let ClassifiedMessage { tag, bytes, decision, part, content, group, .. } = message;
         let cause = content.as_ref().and_then(|content| content.cause);
-        let record = content.as_ref().and_then(|content| content.keyed_record);
-        let is_outdated = record.is_some_and(|record| self.tracked[part].is_outdated(record));
-        let label =
-            MessageLabel { part: u8::try_from(part).expect("a run has few parts"), cause, is_outdated };
+        let label = MessageLabel {
+            part: u8::try_from(part).expect("a run has few parts"),
+            cause,
+            is_further_copy: false,
+        };
         let fingerprint = content.as_ref().and_then(|content| content.fingerprint);
         self.contents.extend(content.map(|content| (tag, content)));
         EngineEvent::Read(DeliveredMessage { tag, bytes, action: decision, label, fingerprint, group })
@@ -54,7 +55,7 @@ impl Driver<'_> {
     /// A record can wait for a long time between its classification and its publish.
     pub(super) fn retract_outdated(&mut self) {
         let is_left = |content: &MessageContent| {
-            content.keyed_record.is_some_and(|record| self.tracked[content.part].leaves_outdated(record))
+            content.record.is_some_and(|record| self.tracked[content.part].leaves_outdated(record))
         };
         let tags = HashSet::from_iter(
             self.contents.iter().filter(|(_, content)| is_left(content)).map(|(tag, _)| *tag),

@@ -85,7 +85,7 @@ def measure_plan(redrive: Redrive, expected: str) -> Measurement:
         measurement = measure(command, output.fileno())
         output.seek(0)
         plan = " ".join(output.read().split())
-    if expected not in plan or "can't check" in plan:
+    if expected not in plan or "it is unknown whether" in plan:
         sys.exit(f"the plan has not checked all records, or lacks {expected!r}: {plan}")
     return measurement
 

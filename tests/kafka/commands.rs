@@ -111,8 +111,12 @@ async fn plan_names_the_start_time_only_while_records_are_older_than_the_ledger(
     assert_eq!(incident.replayed().await, 2);
     incident.run_on_terminal(REPLAY, "y\n", 0);
     assert_has(&incident.run(&format!("{REPLAY} -y"), 0).out, "No record is left");
-    let later =
-        TestRecord::new("later").failed_in_spring(&incident.work_topic, "billing", "shop.Timeout", "");
+    let later = TestRecord { offset: 9, ..TestRecord::new("later") }.failed_in_spring(
+        &incident.work_topic,
+        "billing",
+        "shop.Timeout",
+        "",
+    );
     incident.kafka.produce(&incident.dead_letter_topic, &[later]).await;
     let later = incident.run_on_screen(REPLAY, "y\n", 0).out;
     assert!(!later.contains("Start time"), "{later}");

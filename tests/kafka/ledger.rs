@@ -256,7 +256,7 @@ async fn read_finds_the_records_of_many_partitions_and_on_both_sides_of_settled_
     orders.kafka.delete_topic(&orders.dlt).await;
     orders.kafka.create_topic(&orders.dlt, 20, &[]).await;
     let kept = Vec::from_iter((0..20).map(|partition| orders.failed("kept").partition(partition)));
-    let moved = vec![orders.failed("moved").header("kind", "moved"); 2100];
+    let moved = Vec::from_iter((0..2100).map(|_| orders.failed("moved").header("kind", "moved")));
     orders.kafka.produce(&orders.dlt, &[kept.clone(), moved, kept].concat()).await;
 
     orders.replay(&["--header=kind=moved", "--rate=100000"]).succeeds();

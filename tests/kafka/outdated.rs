@@ -125,7 +125,7 @@ async fn successor_outdates_a_record_only_while_its_replay_has_not_failed() {
         .replay(&["--message-id=0:1"])
         .succeeds()
         .has("leaves an earlier dead letter with the same key behind");
-    orders.plan(&[]).has("The key of 1 has a newer record");
+    orders.plan(&[]).has("1 of 1 has a newer record with its key");
 
     orders.fail_from(2, |_| true).await;
     orders.plan(&[]).lacks("newer record");
@@ -176,7 +176,7 @@ async fn records_of_a_writer_without_offsets_keep_the_order_of_their_first_arriv
     fail(orders.kafka.records(&orders.topic).await).await;
 
     // The record that has failed again needs no target, because its replay has named its work topic.
-    orders.plan(&["--outdated=include", "--message-id=0:2"]);
+    orders.plan(&["--outdated=include", "--allow-unknown-settings", "--message-id=0:2"]);
     orders.replay(&[&to, "--allow-unknown-settings", "--outdated=include"]).succeeds();
 
     assert_eq!(orders.replayed().await, ["k=a", "k=a", "k=b"]);

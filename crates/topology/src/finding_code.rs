@@ -390,7 +390,7 @@ documented_names! {
         /// Some dead letters differ from the records that have failed, for example because their writer has dropped a
         /// field or the key. The replay publishes the key and the value of the failed record. No action is needed.
         FailedRecordPublished,
-        /// The work topic has a newer record with the same key as a selected record. The record moves, because
+        /// The work topic has a newer record with the same key as a selected record. The record moves only if
         /// `select.outdated` or `replayPolicy.messagesAre` asks for that.
         Outdated,
         /// Some selected records stay, because their key has or may have a newer record that a replay could overwrite.

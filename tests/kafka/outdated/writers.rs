@@ -99,7 +99,7 @@ async fn dropped_headers_do_not_hide_the_position_of_a_record_that_was_replayed_
     let letter = copy.failed_in_spring(&retry, &orders.billing, "java.io.IOException", "no answer");
     orders.kafka.produce(&orders.dlt, &[letter]).await;
 
-    orders.plan(&[]).has("The key of 1 has a newer record");
+    orders.plan(&[]).has("1 of 1 has a newer record");
 }
 
 #[tokio::test]

@@ -21,11 +21,17 @@ impl KeyRecords {
         self.state(message).unwrap_or(KeyState::Unknown(UnknownReason::ReadLimit))
     }
 
-    /// For a dead letter that is known to be selected.
+    /// A dead letter that was not selected when the history was read, such as one above the limit, has not been checked.
     pub fn treatment(&self, message: &Message) -> Treatment {
-        match self.selector.takes_all() {
-            true => Treatment::Take,
-            false => self.selector.treat(self.selected_state(message)),
+        if self.selector.takes_all() {
+            return Treatment::Take;
+        }
+        let is_unselected =
+            || message.origin.kafka().is_some_and(|record| self.find(record.position).is_some());
+        match self.state(message) {
+            Some(state) => self.selector.treat(state),
+            None if is_unselected() => Treatment::LeaveOut,
+            None => self.selector.treat(KeyState::Unknown(UnknownReason::ReadLimit)),
         }
     }
 

@@ -143,10 +143,6 @@ impl KeyedLetters {
         ];
         let to_failure = |attempt| FailedAttempt { attempt, key, group, is_retrying };
         self.failures.extend(attempts.into_iter().flatten().map(to_failure));
-        // A record is replayed only after its first attempt has failed, even if that dead letter has expired.
-        if let Some(first) = first.filter(|_| origin.replay > 0) {
-            self.failures.push(FailedAttempt { is_retrying: false, ..to_failure(Attempt::at(first)) });
-        }
         group
     }
 

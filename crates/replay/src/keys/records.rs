@@ -256,12 +256,15 @@ impl KeyRecords {
         }
     }
 
-    /// A dead letter with another key names a wrong offset.
+    /// The failure of a later attempt counts too: a record is replayed only after it has failed, even if that dead letter has
+    /// expired. A dead letter with another key names a wrong offset.
     fn find_failures(&self, key: KeyId, attempt: Attempt) -> impl Iterator<Item = FailedAttempt> {
         let failures = &self.letters.failures;
         let start = failures.partition_point(|failure| failure.attempt < attempt);
-        let of_attempt =
-            failures[start..].iter().copied().take_while(move |failure| failure.attempt == attempt);
+        let of_attempt = failures[start..]
+            .iter()
+            .copied()
+            .take_while(move |failure| failure.attempt.place == attempt.place);
         of_attempt.filter(move |failure| failure.key.is_none_or(|other| other == key))
     }
 

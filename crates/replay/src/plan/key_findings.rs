@@ -19,14 +19,16 @@ pub struct KeyFindings<'a> {
 
 impl KeyFindings<'_> {
     pub fn list(&self) -> Vec<Finding> {
-        let for_consumers =
-            [self.check_redirected(), self.check_overtaking(), self.check_copies(), self.check_differing()];
+        let for_consumers = [
+            self.check_held(),
+            self.check_unknown(),
+            self.check_redirected(),
+            self.check_overtaking(),
+            self.check_copies(),
+            self.check_differing(),
+        ];
         let for_consumers = for_consumers.into_iter().filter(|_| self.is_replay);
-        [self.check_held().or_else(|| self.check_outdated())]
-            .into_iter()
-            .chain(for_consumers)
-            .flatten()
-            .collect()
+        [self.check_outdated()].into_iter().chain(for_consumers).flatten().collect()
     }
 
     fn describe_share(&self, count: u64) -> String {
@@ -34,37 +36,38 @@ impl KeyFindings<'_> {
     }
 
     fn check_held(&self) -> Option<Finding> {
-        let KeyCounts { held, outdated, unknown, .. } = self.counts;
-        let verb = match held {
-            0 => return None,
-            1 => "stays",
-            _ => "stay",
-        };
-        let known = (*outdated > 0).then(|| {
-            format!(
-                "The key of {} has a newer record: {}",
-                with_separators(*outdated),
-                self.describe_examples()
-            )
-        });
-        let unknown =
-            (!unknown.is_empty()).then(|| format!("Redrive can't check {}", describe_reasons(unknown)));
+        let count = Some(self.counts.held).filter(|count| *count > 0)?;
         let remedy = match (self.selector, self.names.deciding_on_outdated()) {
-            (_, None) => None,
-            (OutdatedSelector::States, _) => Some(
-                "To replay them anyway, use select.outdated: Include. To leave them out, use select.outdated: Exclude".to_owned(),
-            ),
-            (_, Some([events, states])) => Some(format!(
-                "If every record counts, use {events}. If only the last record of a key counts, use {states}"
-            )),
+            (_, None) => String::new(),
+            (OutdatedSelector::States, _) => {
+                ": replay them with select.outdated: Include, or leave them out with select.outdated: Exclude"
+                    .to_owned()
+            }
+            (_, Some([events, states])) => {
+                format!(
+                    ": use {events} if every record counts, or {states} if only the last record of a key counts"
+                )
+            }
         };
-        let first =
-            format!("{} {verb}, because a replay could overwrite newer data", self.describe_share(*held));
-        let sentences = Vec::from_iter([Some(first), remedy, known, unknown].into_iter().flatten());
-        Some(Finding::warning(FindingCode::OutdatedHeld, sentences.join(". ")))
+        let verb = if count == 1 { "stays" } else { "stay" };
+        let message = format!(
+            "{} {verb}, because a replay could overwrite newer data{remedy}",
+            self.describe_share(count)
+        );
+        Some(Finding::warning(FindingCode::OutdatedHeld, message))
     }
 
-    /// For the outdated records that a user has chosen to move.
+    /// It matters only for records that stay.
+    fn check_unknown(&self) -> Option<Finding> {
+        let count = Some(self.counts.unknown()).filter(|count| *count > 0 && self.counts.held > 0)?;
+        let message = format!(
+            "for {} it is unknown whether their key has a newer record: {}",
+            self.describe_share(count),
+            describe_reasons(&self.counts.unknown)
+        );
+        Some(Finding::info(FindingCode::OutdatedUnknown, message))
+    }
+
     fn check_outdated(&self) -> Option<Finding> {
         let count = Some(self.counts.outdated).filter(|count| *count > 0)?;
         let verb =
@@ -171,7 +174,7 @@ mod tests {
     #[rstest]
     #[case(counts(|_| {}), "", "")]
     #[case(counts(|counts| counts.outdated = 1), "Info Outdated", "Info Outdated")]
-    #[case(counts(|counts| (counts.outdated, counts.held) = (1, 1)), "Warning OutdatedHeld", "Warning OutdatedHeld")]
+    #[case(counts(|counts| (counts.outdated, counts.held) = (1, 1)), "Info Outdated, Warning OutdatedHeld", "Info Outdated")]
     #[case(counts(|counts| counts.differing = 1), "Info FailedRecordPublished", "")]
     #[case(counts(|counts| counts.redirected = 1), "Warning OutdatedInTarget", "")]
     #[case(counts(|counts| counts.overtaking = 1), "Warning EarlierRecordLeft", "")]

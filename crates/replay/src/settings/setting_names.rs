@@ -177,8 +177,8 @@ impl SettingNames {
     pub(crate) fn deciding_on_outdated(self) -> Option<[&'static str; 2]> {
         match self {
             Self::Fields => Some([
-                "replayPolicy.messagesAre: Events in the pipeline (for one replay, select.outdated: Include)",
-                "replayPolicy.messagesAre: States (select.outdated: Exclude)",
+                "replayPolicy.messagesAre: Events (select.outdated: Include for one replay)",
+                "States (Exclude)",
             ]),
             Self::Flags => Some(["--outdated include", "--outdated exclude"]),
             Self::Form(_) => None,

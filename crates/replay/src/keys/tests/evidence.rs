@@ -200,6 +200,29 @@ fn base64_dead_letter_stays_if_its_record_is_gone() {
 }
 
 #[test]
+fn successor_that_has_failed_twice_supersedes_nothing_although_its_earlier_dead_letters_have_expired() {
+    let [own, newer] = [0, 1].map(|offset| record("a", offset));
+    let work = vec![own.clone(), newer.clone(), copy_of(&newer, 1, 2), copy_of(&newer, 2, 3)];
+    let selected = vec![failed(&own, 0), failed(&work[3], 3)];
+
+    assert_eq!(Topics { selected, work, ..Topics::default() }.successors(), [None, None]);
+}
+
+#[test]
+fn record_above_the_limit_is_not_held() {
+    let work = vec![record("a", 0)];
+    let letter = failed(&work[0], 0);
+    let topics = Topics {
+        unselected: vec![letter.clone()],
+        work,
+        selector: OutdatedSelector::Undecided,
+        ..Topics::default()
+    };
+
+    assert_eq!(topics.read().0.treatment(&letter), Treatment::LeaveOut);
+}
+
+#[test]
 fn copies_have_one_position_one_value_and_one_group() {
     let work = vec![record("a", 0)];
     let other_value = failed(&valued("a", "other", 0), 3);

@@ -52,7 +52,9 @@ impl Drop for RunningReplay {
 /// All have failed in partition 0.
 async fn orders_with(bodies: &[&str]) -> Orders {
     let orders = Orders::create(&[]).await;
-    let failed = bodies.iter().map(|body| orders.failed_in(&orders.billing, TestRecord::new(body)));
+    let failed = bodies.iter().zip(0..).map(|(body, offset)| {
+        orders.failed_in(&orders.billing, TestRecord { offset, ..TestRecord::new(body) })
+    });
     orders.kafka.produce(&orders.dlt, &Vec::from_iter(failed)).await;
     orders
 }

@@ -64,7 +64,10 @@ async fn bodies_are_selected_by_their_fields_and_replayed_as_the_original_bytes(
     assert_eq!(run(2, &["export", "--search", "\"id\""]).out.lines().count(), 4);
 
     // The exit code reports that the two undecoded records have stayed.
-    let ended = run(3, &["replay", "--expression", "body.id != 1 && recordKey == 'k'", "--yes"]);
+    let ended = run(
+        3,
+        &["replay", "--expression", "body.id != 1 && recordKey == 'k'", "--outdated=include", "--yes"],
+    );
     assert!(ended.out.contains("some bodies are not decoded"), "{}{}", ended.out, ended.err);
     let replayed = Vec::from_iter(kafka.records(&work).await.into_iter().filter_map(|record| record.value));
     assert_eq!(replayed, bodies[..3]);

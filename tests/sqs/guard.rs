@@ -129,8 +129,8 @@ async fn new_envelope_of_a_function_is_a_return() {
     orders.sqs.send(orders.dlq, &[envelope("first"), envelope("second")]).await;
     // Lambda's retries end after this deadline, so the replay does not wait for them.
     let mut command = orders.command("replay");
-    command.args(GUARDED).arg("--deadline=1m").stdout(Stdio::piped()).stderr(Stdio::piped());
-    let replay = command.spawn().unwrap();
+    command.args(GUARDED).args(["--to=function:bill", "--deadline=1m"]);
+    let replay = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let failed = eventually("an invocation", async || {
         orders.sqs.invocations("bill").await.pop().ok_or_else(String::new)
     })

@@ -55,7 +55,7 @@ async fn each_message_returns_to_its_source_without_the_right_to_list_queues() {
 }
 
 #[tokio::test]
-async fn targets_from_messages_are_listed_with_a_warning() {
+async fn message_stays_unless_the_target_that_it_names_is_a_source_or_confirmed() {
     let orders = Orders::create().await;
     let function = orders.sqs.create_function("bill").await;
     orders.sqs.create_source("events", orders.dlq).await;
@@ -63,7 +63,9 @@ async fn targets_from_messages_are_listed_with_a_warning() {
         [invocation_record(&function, "requestPayload"), from_event_bridge("{}", &orders.sqs.arn("events"))];
     orders.sqs.send(orders.dlq, &messages).await;
 
-    orders.replay(&[]).succeeds().has("Reaches function:bill").has("can forge").has("input transformer");
+    orders.replay(&[]).ends_with(3).has(r#"name "function:bill" as their target"#).has("input transformer");
+    assert!(payloads(&orders, "bill").await.is_empty());
+    orders.replay(&["--to=function:bill"]).succeeds();
 
     assert_eq!(payloads(&orders, "bill").await, [r#"{"id":7}"#]);
     assert_eq!(sorted_bodies(&orders.sqs.take("events").await), ["{}"]);

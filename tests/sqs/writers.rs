@@ -139,7 +139,8 @@ async fn lambda_destination_invokes_its_function_with_the_exact_payload() {
     let cause = only_cause(&orders);
     assert_eq!((&cause["errorType"], &cause["pattern"]), (&json!("StockError"), &json!("out of stock")));
     assert_eq!(cause["lastFailure"], "2026-01-02T10:00:00Z");
-    orders.replay(&[]).succeeds().has("function:bill:live").lacks("requestPayload");
+    orders.replay(&[]).fails().has("function:bill:live");
+    orders.replay(&["--to=function:bill:live"]).succeeds().lacks("requestPayload");
 
     assert_eq!(payloads(&orders, "bill").await, [PAYLOAD]);
     assert_eq!(orders.sqs.invocations("bill").await[0].qualifier.as_deref(), Some("live"));
@@ -153,7 +154,8 @@ async fn patch_changes_the_payload_and_the_archive_keeps_the_invocation_record()
     orders.sqs.send(orders.dlq, std::slice::from_ref(&record)).await;
 
     let patch = r#"--patch=[{"op":"replace","path":"/total","value":2}]"#;
-    orders.run("replay", &[patch, "--archive=archive.jsonl", "--yes", "--wait-for-returns=0s"]).succeeds();
+    let flags = [patch, "--to=function:bill", "--archive=archive.jsonl", "--yes", "--wait-for-returns=0s"];
+    orders.run("replay", &flags).succeeds();
     orders.run("restore", &["archive.jsonl"]).succeeds();
 
     assert_eq!(payloads(&orders, "bill").await, [PAYLOAD.replace("1.10", "2")]);
@@ -178,9 +180,9 @@ async fn lambda_dead_letter_needs_the_name_of_its_function() {
 }
 
 #[tokio::test]
-async fn events_return_to_local_queues_and_functions_and_others_stay() {
+async fn events_return_only_to_a_queue_that_is_a_source_of_the_dlq() {
     let orders = Orders::create().await;
-    orders.sqs.create_queue("bills", &[]).await;
+    orders.sqs.create_source("bills", orders.dlq).await;
     let events = [
         undelivered_event("[1]", &orders.sqs.arn("bills")),
         undelivered_event("[2]", &orders.sqs.create_function("bill").await),
@@ -194,8 +196,8 @@ async fn events_return_to_local_queues_and_functions_and_others_stay() {
     let replayed = orders.sqs.take("bills").await;
     assert_eq!(sorted_bodies(&replayed), ["[1]"]);
     assert_eq!(Vec::from_iter(replayed[0].attributes.keys()), ["x-redrive"]);
-    assert_eq!(payloads(&orders, "bill").await, ["[2]"]);
-    assert_eq!(orders.take_left().await, ["[3]", "[4]"]);
+    assert!(payloads(&orders, "bill").await.is_empty());
+    assert_eq!(orders.take_left().await, ["[2]", "[3]", "[4]"]);
 }
 
 #[tokio::test]

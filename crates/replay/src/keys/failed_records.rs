@@ -1,40 +1,18 @@
-//! Compares each selected dead letter with the record at the offset that it names.
+//! What a replay publishes for a dead letter that differs from the record at its offset.
 //!
 //! An offset alone does not identify a record, because a mirrored or recreated topic has other offsets. A replay publishes the
 //! record instead of its dead letter only if their keys or their values show that it is the one that has failed.
 
 use redrive_dead_letter::compatibility::{Incompatibility, IncompatibleFormat};
-use redrive_dead_letter::kafka::record::{
-    FailedRecord, Record, ValueRelation, is_rewritten, read_undeserialized,
-};
+use redrive_dead_letter::kafka::record::{FailedRecord, ValueRelation, is_rewritten, read_undeserialized};
 use redrive_dead_letter::message::Message;
 
-use super::letter::{Attempt, KeyId, KeyedLetter, LetterRole, ValueId};
+use super::comparisons::Comparison;
+use super::letter::{Attempt, KeyId};
 use super::records::KeyRecords;
-
-/// For all records that differ from their dead letters.
-const MAX_KEPT_BYTES: usize = 32 << 20;
-/// How far a producer's clock may be ahead of its consumer's.
-const CLOCK_SKEW_MILLIS: i64 = 60_000;
 
 const NO_ROOM: &str = "they differ from the records that have failed, and one replay publishes at most 32 MiB of such records: repeat the replay";
 const UNREAD: &str = "others differ from the records that have failed, and the read of the work topic has not reached theirs: repeat the replay, or select fewer";
-
-/// What the work topic has where a dead letter has failed.
-#[derive(Debug, Default)]
-pub(super) enum Comparison {
-    #[default]
-    Unseen,
-    Equal,
-    OtherKey,
-    Differs {
-        /// `None` if the memory for such records is used up.
-        record: Option<Box<FailedRecord>>,
-        has_key: bool,
-        /// Whether it is newer than the dead letter.
-        is_too_new: bool,
-    },
-}
 
 /// What a replay publishes for a dead letter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,55 +23,6 @@ pub enum ReplayContent<'a> {
     Incompatible(IncompatibleFormat),
     /// It stays for a later replay, for this reason.
     Postponed(&'static str),
-}
-
-#[derive(Debug, Default)]
-pub(super) struct FailedRecords {
-    /// The indexes of the selected and delayed letters, by the attempts that have failed.
-    pub(super) by_attempt: Vec<(Attempt, u32)>,
-    /// One for each letter.
-    pub(super) comparisons: Vec<Comparison>,
-    kept_bytes: usize,
-    /// Whether any offset has turned out to be that of another key's record.
-    has_shifted_offsets: bool,
-}
-
-impl FailedRecords {
-    pub(super) fn of(letters: &[KeyedLetter]) -> Self {
-        let watched = letters.iter().zip(0..).filter(|(letter, _)| letter.role != LetterRole::Other);
-        let mut by_attempt =
-            Vec::from_iter(watched.filter_map(|(letter, index)| Some((letter.attempt?, index))));
-        by_attempt.sort_unstable();
-        let comparisons = letters.iter().map(|_| Comparison::Unseen).collect();
-        Self { by_attempt, comparisons, ..Self::default() }
-    }
-
-    /// `record` is the one that consumers got in this attempt.
-    pub(super) fn compare(&mut self, letters: &[KeyedLetter], attempt: Attempt, record: &Record) {
-        let start = self.by_attempt.partition_point(|(other, _)| *other < attempt);
-        for (_, index) in self.by_attempt[start..].iter().take_while(|(other, _)| *other == attempt) {
-            let (letter, comparison) = (&letters[*index as usize], &mut self.comparisons[*index as usize]);
-            let key = record.key.as_deref().map(KeyId::of_bytes);
-            let has_same_value = ValueId::of_record(record) == letter.value;
-            *comparison = if letter.has_key && key != Some(letter.key) {
-                self.has_shifted_offsets = true;
-                Comparison::OtherKey
-            } else if has_same_value && (key.is_none() || letter.has_own_key) {
-                Comparison::Equal
-            } else if !matches!(comparison, Comparison::Unseen) {
-                // A reopened dead letter can have two copies with one number.
-                continue;
-            } else {
-                let failed = FailedRecord::new(record, has_same_value);
-                self.kept_bytes += failed.size();
-                Comparison::Differs {
-                    record: (self.kept_bytes <= MAX_KEPT_BYTES).then(|| Box::new(failed)),
-                    has_key: key.is_some(),
-                    is_too_new: record.timestamp.saturating_sub(CLOCK_SKEW_MILLIS) > letter.timestamp,
-                }
-            };
-        }
-    }
 }
 
 impl KeyRecords {

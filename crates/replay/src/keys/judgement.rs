@@ -3,7 +3,7 @@
 use redrive_dead_letter::kafka::record::RecordPosition;
 use redrive_dead_letter::message::Message;
 
-use super::failed_records::Comparison;
+use super::comparisons::Comparison;
 use super::letter::{KeyId, KeyedLetter, LetterRole, LogPlace};
 use super::records::{HandledRecord, KeyRecords, OwnRecord, WatchedLetter};
 use super::state::{KeyState, Treatment, UnknownReason};

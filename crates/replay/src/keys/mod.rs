@@ -14,6 +14,7 @@
 //!
 //! Memory follows the dead letters, and not the size of the work topic. Of very many, it keeps a [`sample`].
 
+mod comparisons;
 mod copies;
 mod copy_origins;
 mod counts;

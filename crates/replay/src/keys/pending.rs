@@ -6,15 +6,7 @@
 use redrive_dead_letter::kafka::record::{Record, RecordPosition, ReplayedCopy};
 
 use super::letter::{KeyId, LogPlace};
-use super::records::KeyRecords;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PendingRecord {
-    key: KeyId,
-    place: LogPlace,
-    /// Set for a replayed copy that names its first position.
-    first: Option<LogPlace>,
-}
+use super::records::{KeyRecords, PendingRecord};
 
 impl KeyRecords {
     /// `None` unless a selected dead letter has its key.

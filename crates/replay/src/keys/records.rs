@@ -8,12 +8,11 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use redrive_dead_letter::kafka::record::{Record, RecordOrigin, RecordPosition, ReplayedCopy};
 use redrive_dead_letter::message::Message;
 
+use super::comparisons::FailedRecords;
 use super::copy_origins::CopyOrigins;
 use super::coverage::LogCoverage;
-use super::failed_records::FailedRecords;
 use super::letter::{Attempt, FailedAttempt, KeyId, KeyedLetter, LetterPlace, LetterRole, LogPlace, ValueId};
 use super::letters::KeyedLetters;
-use super::pending::PendingRecord;
 use super::state::{NewerRecord, OutdatedSelector, UnknownReason};
 
 /// A selected or delayed dead letter with a first position.
@@ -57,6 +56,15 @@ pub(super) struct HandledRecord {
 pub(super) struct LastRecord {
     pub(super) offset: i64,
     pub(super) timestamp: i64,
+}
+
+/// A record behind an open transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PendingRecord {
+    pub(super) key: KeyId,
+    pub(super) place: LogPlace,
+    /// Set for a replayed copy that names its first position.
+    pub(super) first: Option<LogPlace>,
 }
 
 /// What follows a read of the work topics.

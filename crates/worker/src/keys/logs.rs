@@ -109,9 +109,9 @@ impl LogReader<'_> {
     fn on_error(&self, topic: &str, error: BrokerError) -> Result<(), BrokerError> {
         let mut key_records = self.key_records.write();
         let why = match error {
-            _ if error.is_transient() => return Err(error),
             BrokerError::Forbidden { .. } => UnknownReason::Forbidden,
             BrokerError::NotFound { .. } => UnknownReason::Expired,
+            _ if error.is_transient() => return Err(error),
             _ => UnknownReason::Unreadable,
         };
         tracing::debug!(topic, %error, "it is unknown whether the keys have newer records");
@@ -126,6 +126,7 @@ impl LogReader<'_> {
             timeout(TIME_LIMIT, self.read_recent_failures()).await.unwrap_or(Ok(ControlFlow::Break(())));
         let gap = match read {
             Ok(flow) => gap.or(flow.is_break().then_some(UnknownReason::ReadLimit)),
+            Err(BrokerError::NotFound { .. }) => Some(UnknownReason::Unreadable),
             Err(error) if error.is_transient() => return Err(error),
             Err(_) => Some(UnknownReason::Unreadable),
         };

@@ -148,7 +148,8 @@ class Client:
         results(self.admin.delete_records([kafka.TopicPartition(topic, partition, before)]))
 
     def produce(self, topic, records, transaction):
-        producer = self.new_producer(transaction and {"transactional.id": uuid.uuid4().hex})
+        settings = {"transactional.id": uuid.uuid4().hex, "transaction.timeout.ms": 600_000}
+        producer = self.new_producer(transaction and settings)
         producer.list_topics(topic, TIMEOUT)
         if transaction:
             producer.init_transactions(TIMEOUT)

@@ -83,8 +83,9 @@ async fn outage_is_recovered_automatically_despite_an_operator_kill_in_each_stat
     service.set_down(true);
     let open = world.until("orders", "retries are paused", RetryPipeline::has_paused_retries).await;
     assert!(is_ready(&open) && breaker(&open) == Some(BreakerState::Open));
-    // On a busy machine the read of the DLQ fills the whole pause, and the reason Outage never shows.
-    world.until_recovery("it waits", |status| ["Outage", "Checking"].contains(&status.reason.as_str())).await;
+    // On a busy machine a read of the DLQ or a test fills the whole pause, and the reason Outage never shows.
+    let reasons = ["Outage", "Checking", "MessagesDue"];
+    world.until_recovery("it waits or tests", |status| reasons.contains(&status.reason.as_str())).await;
     operator.kill();
     assert_eq!(service.attempts_of_next(40).await, 1, "retries stay paused without an operator");
     operator = start();

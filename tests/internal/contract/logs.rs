@@ -26,7 +26,7 @@ fn assert_record(mut received: TestRecord, expected: &TestRecord) {
 pub(super) async fn replay_keeps_keys_nulls_and_repeated_headers(fixture: &KafkaFixture) {
     fixture.kafka.produce(DLQ, &[unusual_record()]).await;
 
-    TestReplay::plan(fixture, json!({})).await.finish().await;
+    TestReplay::plan(fixture, json!({"select": {"outdated": "Include"}})).await.finish().await;
 
     let [received] = fixture.kafka.records(WORK_QUEUE).await.try_into().unwrap();
     let mut without_origin = unusual_record();

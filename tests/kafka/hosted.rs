@@ -25,6 +25,7 @@ fn command_at(orders: &Orders, name: &str, address: &str, settings: &[&str]) -> 
     std::fs::write(orders.directory.path().join("client.properties"), properties).unwrap();
     let mut command = redrive(&[name, "--queue", &orders.dlt, "--client-config=client.properties"]);
     command.arg(format!("--broker=kafka://{address}")).current_dir(orders.directory.path());
+    command.args((name == "replay").then_some("--outdated=include"));
     command
 }
 

@@ -185,7 +185,7 @@ spec:
                 description: Stop the replay permanently. Default false.
                 type: boolean
               deadline:
-                description: The maximum duration, counted from the first message. Default 1h.
+                description: 'The maximum duration, counted from the first message. Default: twice the expected duration of the plan, rounded up to whole hours.'
                 format: duration
                 maxLength: 32
                 minLength: 2
@@ -314,7 +314,7 @@ spec:
                     minimum: 1.0
                     type: integer
                   waitForReturns:
-                    description: How long to wait after the last message before counting those that failed again, at most 5m. With 0s they are not counted. Default 10s, but 0s for a quarantine, the parking lot and discarded messages.
+                    description: How long to wait after the last message before counting those that failed again, at most 5m. With 0s they are not counted. Default 1s, but 0s for a quarantine, the parking lot and discarded messages.
                     format: duration
                     maxLength: 32
                     minLength: 2
@@ -366,7 +366,7 @@ spec:
                 description: The speed. Can change while the replay runs.
                 properties:
                   batch:
-                    description: Messages between two pauses, 1 to 100000. Default 50.
+                    description: 'Messages between two pauses, 1 to 100000. Default: a tenth of the rate, from 50 to 2000; with a pause, 50.'
                     format: int32
                     maximum: 100000.0
                     minimum: 1.0
@@ -418,7 +418,7 @@ spec:
                     - from
                     type: object
                   window:
-                    description: Messages in flight, 1 to 10000; a crash duplicates at most that many. Default 500.
+                    description: 'Messages in flight, 1 to 10000; a crash duplicates at most that many. Default: a tenth of the rate, from 500 to 1000.'
                     format: int32
                     maximum: 10000.0
                     minimum: 1.0
@@ -620,7 +620,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   outdated:
-                    description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them.'
+                    description: 'On Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them. On SQS, Include moves the groups of a FIFO queue, which otherwise stay.'
                     enum:
                     - Include
                     - Exclude
@@ -1184,6 +1184,14 @@ spec:
                             maxLength: 1024
                             type: string
                         type: object
+                      unmatched:
+                        description: The first 64 causes, ids and fingerprints of the selection that have matched no message.
+                        items:
+                          maxLength: 255
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: atomic
                     type: object
                   findings:
                     description: What the checks found.

@@ -11,5 +11,6 @@ spec:
   pipelineRef: {name: orders}
   select:
     headers: {x-tenant-id: "42"}
-    expression: 'headers["x-order-version"] >= 3 && properties.routingKey.startsWith("orders.")'
+    expression: >-
+      "x-order-version" in headers && headers["x-order-version"] >= 3 && properties.routingKey.startsWith("orders.")
   justification: "tenant 42 asked for its orders, SUP-881"

@@ -159,8 +159,7 @@ impl ConsoleReplay {
         ))
         .await;
         let mut direct = direct.map_err(|error| self.explain(&error, words))?;
-        direct.extend_deadlines();
-        let mut warnings = direct.unplanned.warnings(SettingNames::Form(source.capabilities().kind), words);
+        let mut warnings = Vec::from_iter(direct.findings.iter().map(|finding| finding.message.clone()));
         warnings.extend(direct.unplanned.describe_above_limit(words));
         warnings.extend(
             self.ledger_warnings(&*broker.client(), &queue.name).await.map_err(|error| error.to_string())?,
@@ -184,8 +183,11 @@ impl ConsoleReplay {
             ..ConsoleReplayState::default()
         };
         if let Some(refusal) = direct.refusal() {
+            if refusal == PlanRefusal::Empty && direct.result_of_empty_plan() == ReplayReason::Completed {
+                self.state().warnings.push(refusal.describe(words));
+                return Ok(ReplayReason::Completed);
+            }
             let leaves_all = refusal == PlanRefusal::Empty && direct.may_have_messages;
-            let words = source.capabilities().words;
             let advice = if leaves_all {
                 &format!(": the page of the {} shows which {} it has", words.queue, words.messages)
             } else {

@@ -87,12 +87,12 @@ async fn cause_is_surveyed_and_replayed_without_storing_its_error_text() {
 
     let command = ["replay", "orders", "-n", &world.namespace, "--cause", id, "-j", "PAY-311", "--name", "r"];
     let (code, out, err) = run(&[&command[..], &["--without-consumers", "--wait"]].concat(), &[]).await;
-    assert!(code == 0 && out.contains(&format!("By cause\n  6  {id}  InvalidOrder\n")), "{out}{err}");
+    assert!(code == 0 && out.contains("6 of 9") && out.contains(id), "{out}{err}");
     until_survey(&world, |survey| survey.top_cause.as_deref() == Some("Timeout (100%)") && survey.depth == 3)
         .await;
     assert_eq!(ids(&world, DLQ).await, ["m-0", "m-3", "m-6"]);
     let (code, out, err) = run(&[&command[..6], &["--without-consumers", "--dry-run"]].concat(), &[]).await;
-    assert!(code == 6 && err.contains("--cause selects no message"), "{out}{err}");
+    assert!(code == 0 && out.contains("[MovedBefore]"), "{out}{err}");
     let (_, audit, _) = run(&["audit", "r", "-n", &world.namespace, "-o", "json"], &[]).await;
     let stored = kubectl::say(&["get", "rp,dr,events", "-o", "json", "-n", &world.namespace])
         + &audit

@@ -272,7 +272,7 @@ async fn a_message_that_names_no_queue_stays_in_a_shared_dlq() {
     replay(&world, "jobs", "jobs", json!({})).await;
     replay(&world, "mails", "mails", json!({})).await;
     for name in ["jobs", "mails"] {
-        let ended = world.until_phase(name, "Completed").await;
+        let ended = world.until_phase(name, "CompletedWithFailures").await;
         assert_eq!(ended.summary().unwrap().replayed, 3);
         assert!(checks(&ended).contains(&"UnknownQueue"));
     }

@@ -89,6 +89,7 @@ mod replay_plans;
 mod replay_refused;
 mod replay_returns;
 mod replay_routing_keys;
+mod replay_success;
 mod replay_sums;
 mod replicas;
 mod retrying;

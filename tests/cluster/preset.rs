@@ -86,7 +86,7 @@ async fn condition_and_check_each_have_one_patch_and_the_prompt_names_the_approv
 
     publish_order(&Wire::open(&world).await, DLQ).await;
     let (_, text) = on_terminal(&world, "replay orders --to discard -j load-test", "n\n").await;
-    let before_question = text.split_once("permanently?").expect(&text).0;
+    let before_question = text.split_once("Delete 1 message?").expect(&text).0;
     assert!(before_question.contains("Another user must approve this plan"), "{text}");
     world.leave().await;
 }
@@ -102,9 +102,9 @@ async fn plan_of_a_replay_names_only_the_cause_that_still_fails() {
         headers.insert("x-error-time".into(), AMQPValue::LongString(time.to_string().into()));
         wire.publish_with_body("", DLQ, vec![BasicProperties::default().with_headers(headers)], BODY).await;
     }
-    let text = redrive(&world, "replay orders --dry-run").await.1;
+    let text = redrive(&world, "replay orders --dry-run --details").await.1;
     assert!(text.contains("Z: NewError") && text.contains("). 1 of the"), "{text}");
-    let text = redrive(&world, "replay orders --dry-run --to discard").await.1;
+    let text = redrive(&world, "replay orders --dry-run --details --to discard").await.1;
     assert!(text.contains("NewError") && !text.contains("may fail again"), "{text}");
     world.leave().await;
 }

@@ -12,7 +12,7 @@ use redrive_testkit::terminal::{assert_one_question, on_screen};
 use rstest::rstest;
 use serde_json::json;
 
-use crate::support::amqp::Wire;
+use crate::support::amqp::{Wire, numbered};
 use crate::support::eventually;
 use crate::support::replays::phase_of;
 use crate::support::world::World;
@@ -53,6 +53,26 @@ async fn replays(world: &World) -> Vec<DlqReplay> {
     let mut replays = world.replays().list(&ListParams::default()).await.unwrap().items;
     replays.retain(|replay| replay.metadata.deletion_timestamp.is_none());
     replays
+}
+
+#[tokio::test]
+async fn id_needs_a_match_in_only_one_pipeline() {
+    let world =
+        with_pipelines("batch-ids", &[("cards", "a", 1), ("mail", "a", 1), ("sepa", "a", 1)], json!({}))
+            .await;
+    let wire = Wire::open(&world).await;
+    wire.publish("", "cards.queue.dlq", numbered(0..1)).await;
+    wire.publish("", "mail.queue.dlq", numbered(1..2)).await;
+    let with_ids = |last| ["--all", "--yes", "--message-id=0", "--message-id=1", last];
+
+    let (code, text) = finish(spawn(&world, &with_ids("--dry-run"))).await;
+    assert_eq!(code, 0, "{text}");
+    let (code, text) = finish(spawn(&world, &with_ids("--message-id=typo"))).await;
+    assert_ne!(code, 0, "{text}");
+
+    world.until_messages(&[("cards.queue", 1), ("mail.queue", 1)]).await;
+    wire.close().await;
+    world.leave().await;
 }
 
 #[tokio::test]
@@ -152,13 +172,10 @@ async fn ordinary_replay_asks_once() {
 
 /// Five messages need two hours, because of the four pauses between them.
 #[rstest]
-#[case::confirmed("", Some("4h"))]
-#[case::script(" --yes", None)]
+#[case::confirmed("")]
+#[case::script(" --yes")]
 #[tokio::test]
-async fn slow_replay_gets_a_longer_deadline_only_if_a_user_confirms_it(
-    #[case] flag: &str,
-    #[case] deadline: Option<&str>,
-) {
+async fn slow_replay_gets_the_deadline_that_its_plan_needs(#[case] flag: &str) {
     let world = with_pipelines("deadline", &[("cards", "payments", 5)], json!({})).await;
     let has_depth = |pipeline: &RetryPipeline| {
         let mut queues = pipeline.status.iter().flat_map(|status| &status.queues);
@@ -173,8 +190,8 @@ async fn slow_replay_gets_a_longer_deadline_only_if_a_user_confirms_it(
 
     let ((_, screen), replay) = tokio::join!(on_terminal(&world, &words, "y\n"), cancel);
 
-    assert_eq!(json!(replay.spec.deadline), json!(deadline), "{screen}");
+    assert_eq!(json!(replay.deadline()), "4h", "{screen}");
     let findings = json!(replay.status.unwrap().plan.unwrap().findings).to_string();
-    assert_eq!(findings.contains("DeadlineTooShort"), deadline.is_none(), "{findings}");
+    assert!(!findings.contains("DeadlineTooShort"), "{findings}");
     world.leave().await;
 }

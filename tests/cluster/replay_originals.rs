@@ -130,7 +130,7 @@ async fn record_of_a_discard_without_a_copy_outlasts_the_replay_and_its_pipeline
         World::with_dead_letters("ro-history", json!({"allowedTargets": ["WorkQueue", "Discard"]}), 3).await;
     world.replay("typo", json!({"select": {"causes": ["bcdfghjklm"]}})).await;
     let warning = world.until_event("typo", "the causes are").await;
-    assert!(warning.contains("CauseNotFound") && warning.contains("no error recorded, 3"), "{warning}");
+    assert!(warning.contains("PreflightFailed") && warning.contains("no error recorded, 3"), "{warning}");
 
     world
         .replay("r", json!({"to": {"discard": {}}, "requestedBy": "requester", "ttlAfterFinished": "1s"}))

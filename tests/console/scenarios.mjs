@@ -326,7 +326,7 @@ async function direct(address, vhost) {
   await submitTwice(button(page, "Make the plan"));
   await see(page, "enter a target queue");
   await submitTwice(button(page, "Start: replay 6 messages"));
-  await reaches("Completed");
+  await reaches("Completed with failures");
   await check(page, "direct");
   assert.equal(await countLines("#audit", "fixed-"), 6);
 
@@ -352,7 +352,7 @@ async function direct(address, vhost) {
   }
   await link(page, "Redrive").click();
   await see(page, "Replays of this console");
-  assert.deepEqual(await page.locator(".badge").allInnerTexts(), ["Running", "Cancelled", "Completed", "Completed", "Refused"]);
+  assert.deepEqual(await page.locator(".badge").allInnerTexts(), ["Running", "Cancelled", "Completed", "Completed with failures", "Refused"]);
 }
 
 /** A pipeline whose circuit breaker is forced open. */

@@ -66,7 +66,7 @@ async fn replay_stops_when_records_fail_again() {
     incident.kafka.consume(&group, &incident.work_topic, Some(&incident.dead_letter_topic)).await;
     let guard = "--min-returns 1 --sample 1 --canary-messages 1 --canary-after 5s --canary-tries 1";
     let replay = incident.run(&format!("replay -y --batch 1 --pause 5s {guard}"), 4);
-    assert_has(&replay.out, "Failed again");
+    assert_has(&replay.out, "FAILED AGAIN");
     assert_kafka_words(&(replay.out + &replay.err));
     assert!(incident.replayed().await < 6);
 }
@@ -168,7 +168,7 @@ async fn user_with_two_acls_answers_for_the_ledger_and_the_unknown_facts() {
         format!("{REPLAY} -y --outdated include --ledger-file {}.ledger.jsonl", incident.dead_letter_topic);
     assert_has(&incident.run(&with_file, 6).err, "--allow-unknown-settings");
     assert_has(&incident.run_on_terminal(REPLAY, "n\n", 1).err, "Only this machine will know");
-    assert_has(&incident.run_on_terminal(REPLAY, "y\nn\nn\n", 1).err, "Continue anyway?");
+    assert_has(&incident.run_on_terminal(REPLAY, "y\ny\nn\n", 1).err, "Continue anyway?");
     assert_eq!(incident.replayed().await, 0);
     incident.run_on_terminal(&format!("{REPLAY} --newer-than 1h"), "y\ny\ny\ny\n", 0);
     incident.run(&format!("{with_file} --allow-unknown-settings"), 0);

@@ -128,6 +128,6 @@ pub(crate) fn assert_kafka_words(text: &str) {
     let foreign =
         regex::Regex::new(r"(?i)vhost|exchange|routing key|rabbitmq|[\s>](queue|message)s?[\s.,<]").unwrap();
     // The table of results shortens the error text.
-    let text = text.replace(TIMEOUT_TEXT, "").replace("the message queue …", "");
+    let text = text.replace(TIMEOUT_TEXT, "").replace("the message q", "");
     assert_eq!(foreign.find(&text), None, "{text}");
 }

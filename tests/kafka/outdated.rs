@@ -256,6 +256,16 @@ async fn compacted_target_takes_the_records_that_are_not_outdated() {
 }
 
 #[tokio::test]
+async fn replay_that_leaves_outdated_records_ends_with_the_next_step() {
+    let orders = Orders::undecided(&[]).await;
+    orders.handle(&["ann=a!", "ann=b"]).await;
+
+    let held = orders.replay(&[]).ends_with(INCOMPLETE);
+    assert!(held.out.trim_end().ends_with("--outdated exclude"), "{}", held.out);
+    orders.replay(&["--outdated=exclude"]).succeeds().has("--outdated only --to discard");
+}
+
+#[tokio::test]
 async fn expired_record_and_moved_key_are_unknown_and_no_selector_takes_them() {
     let orders = Orders::undecided(&[]).await;
     orders.handle(&["expired=a!", "moved=a!"]).await;

@@ -144,5 +144,5 @@ async fn records_that_wait_behind_the_first_one_are_no_possible_duplicates() {
     let process = replay.child.id().to_string();
     assert!(std::process::Command::new("kill").args(["-INT", &process]).status().unwrap().success());
 
-    assert_has(&replay.wait_for("Took").await, "Maybe twice 1 ");
+    assert_has(&replay.wait_for("The archive is not kept").await, "Maybe twice 1 ");
 }

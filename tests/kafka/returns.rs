@@ -15,8 +15,10 @@ async fn plan_expects_no_more_failures_than_its_limit() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["a"; 20]).await;
 
-    orders.run("replay", &["--dry-run"]).has("). 20 of the selected records may fail again");
-    orders.run("replay", &["--dry-run", "--limit=3"]).has("Up to 3 of the selected records may fail again");
+    orders.run("replay", &["--dry-run", "--details"]).has("). 20 of the selected records may fail again");
+    orders
+        .run("replay", &["--dry-run", "--details", "--limit=3"])
+        .has("Up to 3 of the selected records may fail again");
 }
 
 #[tokio::test]

@@ -28,7 +28,7 @@ async fn plan_names_the_offsets_that_it_has_not_found() {
     orders.dead_letter(&["a", "b"]).await;
 
     orders.replay(&["--message-id=0:0"]).succeeds().lacks("match no record");
-    orders.replay(&["--message-id=0:1", "--message-id=7:1"]).succeeds().has(r#"("7:1")"#);
+    orders.replay(&["--message-id=0:1", "--message-id=7:1"]).ends_with(3).has(r#"("7:1")"#);
     orders.replay(&["--message-id=0:99"]).fails().has(r#"("0:99")"#);
 }
 

@@ -192,7 +192,7 @@ case: a selector for outdated records without Kafka
 base: pipeline
 manifest: {spec: {recovery: {select: {outdated: Exclude}}, replayPolicy: {messagesAre: States}}}
 refused:
-  - "spec: replayPolicy.messagesAre applies only to Kafka: leave it out"
+  - "spec: replayPolicy.messagesAre applies only to Kafka and SQS: leave it out"
   - "spec: recovery.select.outdated applies only to Kafka: leave it out"
 ---
 case: on Kafka, a retention of originals

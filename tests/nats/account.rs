@@ -162,12 +162,12 @@ async fn keep_terminated_is_turned_off_while_the_dlq_is_full_and_loses_nothing()
     orders.nats.update_stream(DLQ, json!({"max_msgs": 1})).await;
     orders.fail(&["a", "b"].map(|body| TestMessage::new(SUBJECT, body)), Answer::term("")).await;
 
-    orders.apply(json!({})).succeeds();
+    orders.apply(json!({"keepTerminated": false})).succeeds();
 
     orders.nats.publish(&[TestMessage::new(SUBJECT, "healthy")]).await;
     assert_eq!(orders.nats.count(RECENT).await, 2);
     orders.nats.update_stream(DLQ, json!({"max_msgs": -1})).await;
-    orders.apply(json!({})).succeeds();
+    orders.apply(json!({"keepTerminated": false})).succeeds();
     assert_eq!(orders.count_left(), 2);
     assert!(!orders.nats.stream_names().await.contains(&RECENT.to_owned()));
 }

@@ -21,8 +21,12 @@ pub(crate) async fn without_dlq() -> Orders {
 
 /// One message is a dead letter, and the stream has deleted two terminated ones.
 pub(crate) async fn with_losses() -> Orders {
-    let orders =
-        Orders::create_with(json!({"retention": "workqueue"}), json!({"max_deliver": 2}), json!({})).await;
+    let orders = Orders::create_with(
+        json!({"retention": "workqueue"}),
+        json!({"max_deliver": 2}),
+        json!({"keepTerminated": false}),
+    )
+    .await;
     orders.terminate(&["a", "b"], "the bank is silent").await;
     orders.dead_letter(&["c"]).await;
     orders.nats.wait_for_count(STREAM, 1).await;

@@ -82,7 +82,7 @@ async fn failures_that_do_not_fit_into_the_dlq_are_noticed(#[case] count: usize,
 
 #[tokio::test(flavor = "multi_thread")]
 async fn accepted_loss_of_terminated_messages_still_stops_the_replay_and_is_reported() {
-    let orders = Orders::create_with(json!({"retention": "workqueue"}), json!({}), json!({})).await;
+    let orders = Orders::that_loses_terminated("workqueue").await;
     add_dead_letters(&orders, 300).await;
     let _ledger = orders.consume(|_| Answer::term("broken")).await;
     let replay = RunningReplay::start(&orders, &GUARDED, &["--accept-loss=rejection"]);

@@ -35,6 +35,11 @@ impl Orders {
         Self::create_with(json!({}), json!({}), json!({})).await
     }
 
+    /// A stream with this retention deletes terminated messages, and the pipeline accepts that.
+    pub(crate) async fn that_loses_terminated(retention: &str) -> Self {
+        Self::create_with(json!({"retention": retention}), json!({}), json!({"keepTerminated": false})).await
+    }
+
     /// Applies the pipeline too. The arguments patch the two configurations and `spec.broker.nats`.
     pub(crate) async fn create_with(stream: Value, consumer: Value, broker: Value) -> Self {
         let orders = Self::without_pipeline(Nats::start().await, stream, consumer).await;

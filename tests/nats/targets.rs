@@ -184,7 +184,7 @@ async fn replay_subject_reaches_only_the_failed_consumer() {
 #[case::bytes(json!({"max_bytes": 5_000}))]
 #[tokio::test(flavor = "multi_thread")]
 async fn replay_waits_for_room_and_evicts_no_live_message(#[case] limit: Value) {
-    let orders = Orders::create_with(json!({"retention": "workqueue"}), json!({}), json!({})).await;
+    let orders = Orders::that_loses_terminated("workqueue").await;
     let mut bodies = add_dead_letters(&orders, 30).await;
     orders.nats.update_stream(STREAM, limit).await;
     orders.nats.publish(&[TestMessage::new(SUBJECT, "live")]).await;
@@ -242,7 +242,7 @@ async fn drift_that_hides_failures_refuses_a_replay_until_it_is_repaired(
 #[case::narrowed(Some(json!({"filter_subject": "orders.paid"})), "no longer gets all subjects")]
 #[tokio::test(flavor = "multi_thread")]
 async fn no_batch_follows_a_change_of_the_consumer(#[case] change: Option<Value>, #[case] reason: &str) {
-    let orders = Orders::create_with(json!({"retention": "interest"}), json!({}), json!({})).await;
+    let orders = Orders::that_loses_terminated("interest").await;
     let nats = &orders.nats;
     // So many that the replay runs until the test interrupts it.
     let total = add_dead_letters(&orders, 600).await.len() as u64;

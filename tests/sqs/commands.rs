@@ -30,9 +30,9 @@ fn run(orders: &Orders, line: &str) -> Printed {
     Printed::of(&mut orders.redrive(&Vec::from_iter(line.split(' '))))
 }
 
-fn run_suggested_replay(orders: &Orders, command: &serde_json::Value) {
+fn run_suggested_replay(orders: &Orders, command: &serde_json::Value, flags: &[&str]) {
     let line = command.as_str().unwrap().strip_prefix("redrive ").unwrap();
-    run(orders, &format!("{line} {}", UNATTENDED.join(" "))).succeeds();
+    run(orders, &format!("{line} {}", [&UNATTENDED, flags].concat().join(" "))).succeeds();
 }
 
 #[tokio::test]
@@ -99,7 +99,7 @@ async fn command_that_an_inspection_of_an_arn_suggests_replays_the_cause() {
         run(&orders, &format!("inspect -o json --queue {}", orders.sqs.arn(orders.dlq))).succeeds().json();
     let expiry = Timestamp::from_second(sent / 1_000).unwrap() + SignedDuration::from_hours(14 * 24);
     assert_eq!(report["nextExpiry"]["time"], expiry.to_string());
-    run_suggested_replay(&orders, &report["causes"][0]["replayCommand"]);
+    run_suggested_replay(&orders, &report["causes"][0]["replayCommand"], &[]);
     assert_eq!(orders.take_replayed().await, ["a"]);
 }
 
@@ -109,7 +109,7 @@ async fn search_of_a_fifo_queue_is_partial_and_suggests_the_whole_group() {
     let report = orders.inspect(&["--search", "order-03"]);
     assert_eq!(report["coverage"], "partial");
     assert_eq!(report["nextExpiry"]["mayBeEarlier"], true);
-    run_suggested_replay(&orders, &report["search"]["replayCommand"]);
+    run_suggested_replay(&orders, &report["search"]["replayCommand"], &["--outdated=include"]);
     assert_eq!(orders.take_left().await, ["other"]);
 }
 

@@ -93,6 +93,9 @@ async fn partial_read_of_a_fifo_queue_exports_the_shown_messages_and_plans_a_who
     let export = find(&list, &format!(r#"{FIFO_QUEUE}/export[^"]+"#)).replace("&amp;", "&");
     assert_eq!(console.post(&export, "").await.text().await.unwrap().lines().count(), 10);
 
-    let run = plan(&console, &format!("{FIFO_QUEUE}/replay?group=ann")).await;
+    let held = plan(&console, &format!("{FIFO_QUEUE}/replay?group=ann")).await;
+    assert_sqs_words(&console.page_with(&held, "Every message counts").await);
+    let run =
+        console.submit(&format!("{FIFO_QUEUE}/outdated"), &format!("replay={held}&action=ReplayAll")).await;
     assert_sqs_words(&console.page_with(&run, "Start: replay at least 10 messages").await);
 }

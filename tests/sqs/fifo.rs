@@ -36,6 +36,16 @@ async fn assert_has(orders: &Orders, queue: &str, groups: &[(&str, Range<u32>)])
 }
 
 #[tokio::test]
+async fn groups_stay_until_the_user_has_included_them() {
+    let orders = with_groups(&[("a", 2), ("b", 1)]).await;
+
+    let mut replay = orders.undecided_command("replay");
+    Printed::of(replay.args(ARCHIVED)).ends_with(6).has("[OutdatedHeld]").has("--outdated include");
+
+    assert_has(&orders, orders.dlq, &[("a", 0..2), ("b", 0..1)]).await;
+}
+
+#[tokio::test]
 async fn selected_groups_move_in_order_with_their_unseen_messages_and_can_be_restored() {
     let orders = with_groups(&[("a", 25), ("b", 12), ("c", 3)]).await;
     orders.sqs.set_faults(Faults::USUAL).await;
@@ -181,7 +191,7 @@ async fn other_groups_follow_a_passed_test() {
     let orders = with_groups(&[("a", 7), ("b", 7), ("c", 7)]).await;
     let _consumer = orders.sqs.consume(orders.queue, |_| true);
 
-    orders.run("replay", &GUARDED).succeeds().has("Moved 21");
+    orders.run("replay", &GUARDED).succeeds().has("21 moved, 21 read");
 
     assert_has(&orders, orders.dlq, &[]).await;
 }

@@ -77,7 +77,14 @@ impl Orders {
         command
     }
 
+    /// A replay of a FIFO queue takes its messages for events.
     pub(crate) fn command(&self, name: &str) -> Command {
+        let mut command = self.undecided_command(name);
+        command.args((name == "replay" && self.dlq.contains(".fifo")).then_some("--outdated=include"));
+        command
+    }
+
+    pub(crate) fn undecided_command(&self, name: &str) -> Command {
         self.redrive(&[name, "--broker", BROKER_URI, "--queue", self.dlq])
     }
 

@@ -79,7 +79,7 @@ impl Incompatibility {
                 "disagree in a JSON field with the record at their offset, so either their writer has changed them or that is another record"
             }
             Self::Amqp10Field => {
-                "have a binary or long id, a reply address on an exchange, or a binary or time property, which a replay changes"
+                "would lose or change fields, such as the subject, a binary id or a reply address"
             }
         }
     }
@@ -94,12 +94,8 @@ pub struct CompatibilityRules {
     pub allows_incompatible: bool,
 }
 
-/// Whether RabbitMQ has marked the body as AMQP 1.0. It does not mark a body of data sections.
-pub fn is_amqp10(properties: &Properties) -> bool {
-    properties.kind.as_deref() == Some("amqp-1.0")
-}
-
-/// Finds the traces of a conversion that RabbitMQ's `mc_amqpl.erl` does not reverse.
+/// Finds the traces of a conversion that RabbitMQ's `mc_amqpl.erl` does not reverse. It marks a body as AMQP 1.0 unless
+/// that consists of data sections.
 pub fn check_amqp10(Message { origin, properties, .. }: &Message) -> Option<IncompatibleFormat> {
     let ids = [("x-message-id", &properties.message_id), ("x-correlation-id", &properties.correlation_id)];
     let has_moved_id = ids.into_iter().any(|(name, id)| match properties.header(name) {
@@ -107,14 +103,9 @@ pub fn check_amqp10(Message { origin, properties, .. }: &Message) -> Option<Inco
         Some(HeaderValue::Text(text)) => id.is_none() && text.len() > 255,
         _ => false,
     });
-    let is_converted = |(name, value): (&String, &HeaderValue)| match value {
-        HeaderValue::Timestamp(_) => !name.starts_with("x-"),
-        HeaderValue::Text(_) => value.as_text().is_none(),
-        _ => false,
-    };
     let changes = has_moved_id
         || properties.reply_to.as_ref().is_some_and(|address| address.starts_with("/exchanges/"))
-        || is_amqp10(properties) && properties.iter_headers().any(is_converted);
+        || properties.kind.as_deref() == Some("amqp-1.0");
     (changes && origin.is_rabbitmq()).then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
 }
 

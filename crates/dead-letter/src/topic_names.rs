@@ -59,10 +59,27 @@ pub fn is_same_group(a: &str, b: &str) -> bool {
     a == b || retry_delay(a, b).or(retry_delay(b, a)).is_some()
 }
 
-/// `Some` if `topic` is named like a retry topic of `work_topic`. Spring appends the delay in milliseconds, an index or
-/// nothing, so the result is a lower bound.
+/// As [`is_same_group`], without further words in the suffix, which could also belong to the name of another group.
+pub fn is_certainly_same_group(a: &str, b: &str) -> bool {
+    let is_retry_group = |group: &str, other: &str| {
+        other
+            .strip_prefix(group)
+            .and_then(|rest| parse_retry_suffix(rest.strip_prefix(SEPARATORS)?))
+            .is_some()
+    };
+    a == b || is_retry_group(a, b) || is_retry_group(b, a)
+}
+
+/// `Some` if `topic` is named like a retry topic of `work_topic`. Further words can precede `retry`, as when each group
+/// has its own `retryTopicSuffix`.
 pub(crate) fn retry_delay(work_topic: &str, topic: &str) -> Option<Duration> {
-    let rest = topic.strip_prefix(work_topic)?.strip_prefix(SEPARATORS)?.strip_prefix("retry")?;
+    let suffix = topic.strip_prefix(work_topic)?.strip_prefix(SEPARATORS)?;
+    std::iter::once(suffix).chain(splits(suffix).map(|(_, rest)| rest)).find_map(parse_retry_suffix)
+}
+
+/// Spring appends the delay in milliseconds, an index or nothing, so the result is a lower bound.
+fn parse_retry_suffix(suffix: &str) -> Option<Duration> {
+    let rest = suffix.strip_prefix("retry")?;
     if rest.is_empty() {
         return Some(Duration::ZERO);
     }
@@ -88,14 +105,19 @@ pub fn is_retry_name(topic: &str) -> bool {
     splits(topic).any(|(stem, _)| retry_delay(stem, topic).is_some())
 }
 
+/// The longest name wins, because `orders-eu-retry` belongs to `orders-eu` if that topic exists.
+fn find_work_topic<'a>(retry_topic: &str, topics: &'a BTreeSet<String>) -> Option<&'a String> {
+    let mut stems = splits(retry_topic).filter_map(|(stem, _)| topics.get(stem));
+    stems.rfind(|stem| retry_delay(stem, retry_topic).is_some())
+}
+
 /// The role of `topic` among `topics`.
 pub fn topic_routes(topic: &str, topics: &BTreeSet<String>, has_dead_letters: bool) -> QueueRoutes {
     if has_dead_letters {
         let work_queues = Vec::from_iter(list_stems(topic).find_map(|stem| topics.get(stem)).cloned());
         return QueueRoutes { role: RouteRole::DeadLetter, work_queues, ..QueueRoutes::default() };
     }
-    let mut stems = splits(topic).filter_map(|(stem, _)| topics.get(stem));
-    match stems.find(|stem| retry_delay(stem, topic).is_some()) {
+    match find_work_topic(topic, topics) {
         Some(work_topic) => QueueRoutes {
             role: RouteRole::Retry,
             returns_to: vec![work_topic.clone()],
@@ -115,8 +137,9 @@ pub fn find_retry_topics(
     let routes = topic_routes(target, topics, false);
     let work_topic = routes.returns_to.first().map(String::as_str).or(work_topic).unwrap_or(target);
     let with_delay = |topic: &String| {
-        let delay = retry_delay(work_topic, topic).or_else(|| retry_delay(target, topic))?;
-        Some((topic.clone(), delay))
+        let owner =
+            find_work_topic(topic, topics).filter(|owner| *owner == work_topic || *owner == target)?;
+        Some((topic.clone(), retry_delay(owner, topic)?))
     };
     topics.iter().filter(|topic| *topic != target).filter_map(with_delay).collect()
 }

@@ -314,6 +314,10 @@ impl Evidence {
         self.is_target_missing
     }
 
+    pub(crate) fn set_drops_rejections(&mut self, drops_rejections: bool) {
+        self.progress.set_drops_rejections(drops_rejections);
+    }
+
     pub(crate) fn consumers(&self) -> &ConsumerProgress {
         &self.progress
     }

@@ -31,6 +31,7 @@ pub mod plan;
 pub mod policy;
 pub mod recovery;
 pub mod results;
+pub mod return_key;
 pub mod run;
 pub mod selection;
 pub mod settings;

@@ -13,7 +13,7 @@ pub struct Pace {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub messages_per_second: Option<i32>,
-    /// Messages between two pauses, 1 to 100000. Default 50.
+    /// Messages between two pauses, 1 to 100000. Default: a tenth of the rate, from 50 to 2000; with a pause, 50.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub batch: Option<i32>,
@@ -23,7 +23,8 @@ pub struct Pace {
     /// Start slowly. Default: at full speed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ramp: Option<Ramp>,
-    /// Messages in flight, 1 to 10000; a crash duplicates at most that many. Default 500.
+    /// Messages in flight, 1 to 10000; a crash duplicates at most that many. Default: a tenth of the rate, from 500
+    /// to 1000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10_000))]
     pub window: Option<i32>,
@@ -77,7 +78,7 @@ pub struct Guard {
     pub max_unroutable: Option<i32>,
     /// How long to wait after the last message before counting those that failed again, at most 5m. With
     /// 0s they are not counted.
-    /// Default 10s, but 0s for a quarantine, the parking lot and discarded messages.
+    /// Default 1s, but 0s for a quarantine, the parking lot and discarded messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self <= duration('5m')", "message": "is too long: write at most 5m"}

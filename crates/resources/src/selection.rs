@@ -101,9 +101,10 @@ pub struct Selection {
     #[schemars(length(min = 1, max = 1_024))]
     pub expression: Option<String>,
 
-    /// Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like
+    /// On Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like
     /// all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for
-    /// which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them.
+    /// which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them. On
+    /// SQS, Include moves the groups of a FIFO queue, which otherwise stay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outdated: Option<OutdatedRecords>,
     /// The maximum number of messages to move, in queue order. Default: no limit.

@@ -98,15 +98,15 @@ documented_names! {
         /// `select.expression` fails on some messages, which are therefore not selected. The finding quotes the first
         /// error. Correct the expression, for example by testing that a field exists before reading it.
         ExpressionFailed,
-        /// Some of the given message ids match no message that was read. Check their spelling, or find out with
+        /// Some of the given message ids match no selected message. Check their spelling, or find out with
         /// `redrive inspect --message-id ID` whether the messages were already replayed or discarded.
         IdNotFound,
+        /// Some of the given causes, ids or fingerprints match no message, because an earlier replay has moved their
+        /// messages. No action is needed.
+        MovedBefore,
         /// No selected message has an error type, so you can't select these messages by error type. To get error types
         /// in the future, let the consumer report them; `redrive client` prints the code for RabbitMQ.
         NoErrorTypes,
-        /// No message matches both `select.causes` and the other selectors, so nothing is selected. Check the causes
-        /// with `redrive inspect`, or remove a selector.
-        NoSuchCause,
         /// Some of the selected fingerprints are not in the queue. A message gets a new fingerprint when it moves or
         /// fails again. Get the current fingerprints from `redrive inspect`.
         NoSuchMessage,
@@ -121,8 +121,7 @@ documented_names! {
         PathNotFound,
         /// Some messages don't record where they have failed, so Redrive assumes that they belong to this work queue.
         /// If other applications use the same dead-letter queue, select your own messages by cause, header or
-        /// expression. On Kafka, SQS and NATS, the replay is refused without such a selector if the queue is known to
-        /// be shared.
+        /// expression. The replay is refused without such a selector if the queue is known to be shared.
         QueueAssumed,
         /// The read has missed some messages, for example because another client holds them or they have expired. The
         /// plan does not count those messages. Remove the cause that the finding names, and plan again.
@@ -131,7 +130,7 @@ documented_names! {
         /// `select.scanLimit` to read more.
         ScanLimit,
         /// Selected messages have failed recently, so their cause may not be fixed yet. Redrive can't see a fix, so the
-        /// warning also appears right after one. Check that the fix is deployed before you replay.
+        /// note also appears right after one. Check that the fix is deployed before you replay.
         StillFailing,
         /// Some messages are the saved originals of messages that were already edited or replayed, and stay in the
         /// queue. To replay the originals too, select them with `--header x-redrive-superseded=true`.
@@ -147,6 +146,9 @@ documented_names! {
         /// queue for them. A selection by reason or queue leaves these messages out. Select them by their cause or
         /// error type instead.
         UnknownReason,
+        /// Without a cluster, no plan covers some messages, because they have no usable target, lack a value that the
+        /// selection needs, or don't fit into one plan. These messages stay. The finding names the reason and the remedy.
+        Unplanned,
         /// Some selected messages have failed in a queue other than the target, or in an unknown queue. The finding
         /// counts the messages for each queue. Check that the target's consumers can handle all of them.
         WorkQueues,
@@ -157,9 +159,6 @@ documented_names! {
         /// fields such as the subject, and turns numeric ids into strings. Check that your consumers don't depend on
         /// those fields.
         Amqp10Clients,
-        /// Some messages come from AMQP 1.0 clients. Redrive uses AMQP 0-9-1, so a replay loses fields such as the
-        /// subject. Check that your consumers don't need those fields.
-        Amqp10Messages,
         /// Some messages are identical, and therefore get the same replay id. A consumer that deduplicates by this id
         /// handles only one of them. Check whether your consumer must handle each copy.
         CollidingIds,

@@ -6,7 +6,6 @@ use redrive_dead_letter::failure::FailureContext;
 use redrive_dead_letter::framework::FrameworkTable;
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::pipeline_queues::PipelineQueues;
-use redrive_dead_letter::rewrite::last_replay;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
 use redrive_replay::selection::log_scope::LogScope;
 use tokio_util::sync::CancellationToken;
@@ -27,8 +26,6 @@ pub struct SurveyCounter {
     pub messages: u64,
     /// Messages whose work queue is unknown.
     pub unknown: u64,
-    /// Counts only the messages of this replay, which is named as `namespace/name`.
-    pub moved_by: Option<String>,
 }
 
 /// Counts all messages of these queues. Of a large queue it reads a sample, if that keeps the queue's order.
@@ -87,7 +84,7 @@ impl SurveyCounter {
     pub fn new(queues: PipelineQueues, frameworks: FrameworkTable) -> Self {
         let context = FailureContext { queues: &queues, frameworks: &frameworks };
         let statistics = MessageStatistics::for_queue(context, &[], clock::now());
-        Self { queues, frameworks, statistics, messages: 0, unknown: 0, moved_by: None }
+        Self { queues, frameworks, statistics, messages: 0, unknown: 0 }
     }
 }
 
@@ -95,8 +92,7 @@ impl MessageVisitor for SurveyCounter {
     fn visit(&mut self, mut message: Message) {
         self.queues.remove_foreign_headers(&mut message);
         let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
-        let is_wanted = self.moved_by.is_none() || self.moved_by.as_deref() == last_replay(&message);
-        if is_wanted && !context.is_hidden(&message) {
+        if !context.is_hidden(&message) {
             self.messages += 1;
             self.unknown += u64::from(context.has_unknown_queue(&message));
             self.statistics.add(self.statistics.values(&message));

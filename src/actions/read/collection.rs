@@ -56,7 +56,11 @@ pub(crate) fn serialize_notes<S: Serializer>(notes: &[Finding], serializer: S) -
 }
 
 pub(crate) fn note_label(note: &Finding) -> &'static str {
-    if note.is_problem() { "Warning: " } else { "Note: " }
+    match note.severity {
+        Severity::Error => "Error: ",
+        Severity::Warning => "Warning: ",
+        Severity::Info => "Note: ",
+    }
 }
 
 impl CollectionReport {

@@ -27,10 +27,10 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::audit::AuditStreamGap;
 use self::collector::StoryCollector;
 pub(crate) use self::collector::add_copy;
-pub(crate) use self::files::default_directories;
 use super::retries::unsearched_retries;
 use crate::actions::access::cluster::Connected;
 use crate::actions::access::readable_queue::ReadableQueue;
+pub(crate) use crate::actions::replay::direct_replay::earlier_files::default_directories;
 
 /// The time for each place.
 const TIME_LIMIT: Duration = Duration::from_secs(20);

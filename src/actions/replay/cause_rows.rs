@@ -1,4 +1,4 @@
-//! The rows of causes in the plan and the result of a replay. A status has no error text, so the user's client reads it.
+//! The rows of causes in the plan of a replay. A status has no error text, so the user's client reads it.
 //!
 //! No user has asked for these reads. They happen only where the overview would read too, and a failure only leaves the
 //! texts out.
@@ -17,7 +17,7 @@ use crate::actions::access::credentials;
 use crate::actions::access::port_forward::ReachedBroker;
 use crate::actions::access::readable_queue::ReadableQueue;
 
-/// How long the texts may delay a plan or a result before their read begins.
+/// How long the texts may delay a plan before their read begins.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The causes of a plan, with the texts and times of the `known` rows.
@@ -37,11 +37,10 @@ pub(crate) fn planned_rows(plan: &ReplayPlan, known: &[CauseRow]) -> Vec<CauseRo
     plan.causes.iter().map(to_row).collect()
 }
 
-/// As [`read_cause_rows`], for the queue that a replay of a pipeline reads.
+/// The causes in the queue that a replay of a pipeline reads.
 pub(crate) async fn read_pipeline_causes(
     cluster: &Connected,
     spec: &DlqReplaySpec,
-    moved_by: Option<String>,
     stop: &CancellationToken,
 ) -> Vec<CauseRow> {
     let reach = async {
@@ -54,15 +53,13 @@ pub(crate) async fn read_pipeline_causes(
     };
     let reach = tokio::time::timeout(CONNECT_TIMEOUT, Box::pin(reach));
     let Some(Ok(Some((queue, broker)))) = stop.run_until_cancelled(reach).await else { return Vec::new() };
-    read_cause_rows(&queue, &*broker.client(), moved_by, stop).await
+    read_cause_rows(&queue, &*broker.client(), stop).await
 }
 
-/// The causes in a queue, the largest first. `moved_by` limits them to the messages that have failed again after this
-/// replay, which is named as `namespace/name`.
-pub(crate) async fn read_cause_rows(
+/// The causes in a queue, the largest first.
+async fn read_cause_rows(
     queue: &ReadableQueue,
     broker: &dyn Broker,
-    moved_by: Option<String>,
     stop: &CancellationToken,
 ) -> Vec<CauseRow> {
     let queue = ReadableQueue {
@@ -73,7 +70,7 @@ pub(crate) async fn read_cause_rows(
     };
     let open = tokio::time::timeout(CONNECT_TIMEOUT, queue.open(broker, "redrive causes of a replay", stop));
     let Ok(Ok(open)) = open.await else { return Vec::new() };
-    let rows = scan(&*open, &queue, moved_by, stop).await;
+    let rows = scan(&*open, &queue, stop).await;
     open.close().await;
     rows.unwrap_or_default()
 }
@@ -81,13 +78,10 @@ pub(crate) async fn read_cause_rows(
 async fn scan(
     open: &dyn DeadLetterQueue,
     queue: &ReadableQueue,
-    moved_by: Option<String>,
     stop: &CancellationToken,
 ) -> Option<Vec<CauseRow>> {
     open.state().filter(|state| state.consumers == Some(0) && !state.has_limited_reads)?;
-    let mut counter =
-        SurveyCounter::new(open.with_routes(&queue.queues).await.ok()?, queue.frameworks.clone());
-    counter.moved_by = moved_by;
+    let counter = SurveyCounter::new(open.with_routes(&queue.queues).await.ok()?, queue.frameworks.clone());
     let scan = scan_small_queue(open, open.size().await.ok()?, counter, stop).await.ok()?;
     Some(scan.visitor.statistics.cause_rows())
 }

@@ -4,7 +4,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::PostParams;
 use kube::core::Status;
-use redrive_resources::{DlqReplay, DlqReplaySpec, InvalidRun, ReplayFrom, RetryPipeline, Selection};
+use redrive_resources::{DlqReplay, DlqReplaySpec, InvalidRun, RetryPipeline, Selection};
 use serde_json::json;
 
 use crate::actions::access::cluster::Connected;
@@ -33,7 +33,6 @@ pub(crate) async fn create(
         }
         Err(error) => tracing::debug!(%error, "the pipeline can't be read"),
     }
-    replay.spec.derive_batch_and_window();
     // Required if no admission policy sets it. A policy sets the same name.
     replay.spec.requested_by = Some(cluster.own_name().await?);
     let api = cluster.api::<DlqReplay>();
@@ -63,18 +62,6 @@ pub(crate) async fn create(
             }
             result => return Ok(result?),
         }
-    }
-}
-
-/// The deadline can't change after the plan, so it follows the depth of the pipeline's dead-letter queue.
-pub(crate) async fn derive_deadline(cluster: &Connected, spec: &mut DlqReplaySpec) {
-    let Ok(pipeline) = cluster.api::<RetryPipeline>().get(&spec.pipeline_ref.name).await else { return };
-    let depth = pipeline.status.as_ref().and_then(|status| status.dead_letter_queue());
-    if let Some(depth) = depth.filter(|_| spec.from() == (ReplayFrom::DeadLetter {})) {
-        spec.derive_deadline(
-            depth.total().unsigned_abs(),
-            &pipeline.spec.replay_policy.clone().unwrap_or_default(),
-        );
     }
 }
 

@@ -73,11 +73,6 @@ impl ResultRow {
         (!self.reasons_for_staying.is_empty()).then(|| self.reasons_for_staying.join(", or "))
     }
 
-    /// The summary without its error text.
-    fn error_type(&self) -> &str {
-        self.summary.split_once(": ").map_or(&self.summary, |(name, _)| name)
-    }
-
     fn still_fails(&self) -> bool {
         self.failed_again > 0 && self.finished == 0 && self.unknown == 0
     }
@@ -149,22 +144,18 @@ impl ResultView {
         if self.counts_commits { "committed" } else { self.words.finished }
     }
 
-    /// Such as "60 messages of ConnectionError succeeded; 2 causes still fail." `number` writes a count.
+    /// Such as "60 messages succeeded; 2 causes still fail." `number` writes a count.
     pub(crate) fn answer(&self, number: fn(i64) -> String) -> String {
         let BrokerWords { message, messages, .. } = self.words;
         let noun = |count| if count == 1 { message } else { messages };
         let counted = |count| format!("{} {}", number(count), noun(count));
         let total = |count: fn(&ResultRow) -> i64| self.rows.iter().map(count).sum::<i64>();
-        let finished = self.name_causes(|row| row.finished > 0);
-        let finished =
-            finished.map(|(causes, _)| format!("{} of {causes}", counted(total(|row| row.finished))));
+        let finished = Some(total(|row| row.finished)).filter(|count| *count > 0).map(counted);
         let finished = finished.map(|subject| match self.counts_commits {
             true => format!("consumers committed {subject}"),
             false => format!("{subject} succeeded"),
         });
-        let failing = self.name_causes(ResultRow::still_fails);
-        let failing =
-            failing.map(|(causes, is_one)| causes + if is_one { " still fails" } else { " still fail" });
+        let failing = self.describe_failing_causes();
         let further = if failing.is_some() { " further" } else { "" };
         let failed = Some(total(|row| if row.still_fails() { 0 } else { row.failed_again }))
             .filter(|count| *count > 0);
@@ -175,27 +166,17 @@ impl ResultView {
             failed.map(|count| format!("{}{further} {} failed again", number(count), noun(count))),
             unknown.map(|count| format!("the result of {} is not known", counted(count))),
         ];
-        // The name of an error keeps its case.
-        let text = Vec::from_iter(clauses.into_iter().flatten()).join("; ") + ".";
-        if self.rows.iter().any(|row| text.starts_with(row.error_type())) { text } else { capitalized(&text) }
+        capitalized(&(Vec::from_iter(clauses.into_iter().flatten()).join("; ") + "."))
     }
 
-    /// The name of the only such cause, or else their number, and whether it is one.
-    fn name_causes(&self, is_meant: fn(&ResultRow) -> bool) -> Option<(String, bool)> {
-        match Vec::from_iter(self.rows.iter().filter(|row| is_meant(row))).as_slice() {
-            [] => None,
-            [only] => {
-                let is_unique =
-                    self.rows.iter().filter(|row| row.error_type() == only.error_type()).count() == 1;
-                Some((
-                    if is_unique { only.error_type() } else { &only.summary }.to_owned(),
-                    only.id.is_some(),
-                ))
-            }
-            several => {
-                let bound = if several.iter().any(|row| row.id.is_none()) { "at least " } else { "" };
-                Some((format!("{bound}{} causes", several.len()), false))
-            }
+    fn describe_failing_causes(&self) -> Option<String> {
+        let failing = Vec::from_iter(self.rows.iter().filter(|row| row.still_fails()));
+        // The row without an id can stand for several causes.
+        let bound = if failing.iter().any(|row| row.id.is_none()) { "at least " } else { "" };
+        match failing.len() {
+            0 => None,
+            1 => Some(format!("{bound}1 cause still fails")),
+            count => Some(format!("{bound}{count} causes still fail")),
         }
     }
 }
@@ -270,7 +251,7 @@ mod tests {
         assert_eq!(rows, [(180, 120, 60), (180, 0, 175), (180, 0, 180)]);
         assert_eq!(view.rows[2].why_stayed().unwrap(), "not reached before the end");
         let answer = view.answer(|count| count.to_string());
-        assert_eq!(answer, "120 messages of ConnectionError succeeded; KeyError still fails.");
+        assert_eq!(answer, "120 messages succeeded; 1 cause still fails.");
     }
 
     #[test]
@@ -281,13 +262,13 @@ mod tests {
     }
 
     #[rstest]
-    #[case(&[[60, 60, 0, 0], [5, 0, 0, 5], [5, 0, 0, 5]], "60 messages of ConnectionError succeeded; 2 causes still fail.")]
-    #[case(&[[60, 59, 0, 1], [60, 60, 0, 0]], "119 messages of 2 causes succeeded; 1 message failed again.")]
-    #[case(&[[60, 0, 60, 0]], "Consumers committed 60 messages of ConnectionError.")]
-    #[case(&[[50, 0, 0, 50]], "ConnectionError still fails.")]
+    #[case(&[[60, 60, 0, 0], [5, 0, 0, 5], [5, 0, 0, 5]], "60 messages succeeded; 2 causes still fail.")]
+    #[case(&[[60, 59, 0, 1], [60, 60, 0, 0]], "119 messages succeeded; 1 message failed again.")]
+    #[case(&[[60, 0, 60, 0]], "Consumers committed 60 messages.")]
+    #[case(&[[50, 0, 0, 50]], "1 cause still fails.")]
     #[case(&[[50, 0, 0, 2]], "2 messages failed again; the result of 48 messages is not known.")]
     #[case(&[[7, 0, 0, 4]], "4 messages failed again; the result of 3 messages is not known.")]
-    #[case(&[[20, 10, 0, 10], [5, 0, 0, 5]], "10 messages of ConnectionError succeeded; KeyError still fails; 10 further messages failed again.")]
+    #[case(&[[20, 10, 0, 10], [5, 0, 0, 5]], "10 messages succeeded; 1 cause still fails; 10 further messages failed again.")]
     fn answer_claims_only_what_was_seen(#[case] results: &[[i64; 4]], #[case] wanted: &str) {
         assert_eq!(view(results).answer(|count| count.to_string()), wanted);
     }
@@ -297,7 +278,7 @@ mod tests {
         let view = view_by_ids(&[Some(NAMES[0]), None], &[[60, 60, 0, 0], [120, 120, 0, 0]]);
         let rows = Vec::from_iter(view.rows.iter().map(|row| (row.selected, row.finished, row.stayed)));
         assert_eq!(rows, [(60, 60, 0), (120, 120, 0)]);
-        assert_eq!(view.answer(|count| count.to_string()), "180 messages of at least 2 causes succeeded.");
+        assert_eq!(view.answer(|count| count.to_string()), "180 messages succeeded.");
     }
 
     #[test]

@@ -123,7 +123,7 @@ async fn read_causes(
     }
     let stop = CancellationToken::new();
     stop_on_signals(stop.clone())?;
-    let causes = Box::pin(read_pipeline_causes(cluster, spec, None, &stop)).await;
+    let causes = Box::pin(read_pipeline_causes(cluster, spec, &stop)).await;
     if stop.is_cancelled() { Err(ApproveError::Declined.into()) } else { Ok(causes) }
 }
 

@@ -24,6 +24,7 @@ use std::io::{IsTerminal as _, stdin, stdout};
 pub(in crate::cli) use batch::ReplayBatchError;
 pub(in crate::cli) use error::{ReplayFlagError, ReplayStartError};
 use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt;
 use redrive_brokers::interface::Capabilities;
 use redrive_resources::{DlqReplay, DlqReplaySpec, Duration, InvalidRun};
 pub(in crate::cli) use search::ReplaySearchError;
@@ -40,29 +41,33 @@ use crate::cli::cluster::Cluster;
 use crate::cli::flags::broker_access::BrokerAccess;
 use crate::cli::flags::place::QueueOrExchange;
 use crate::cli::render::output::OutputFormat;
-use crate::cli::{CommandError, CommandOutcome, fail, print, print_problem};
+use crate::cli::render::suggested_command::SuggestedCommand;
+use crate::cli::signals::interruption;
+use crate::cli::{CommandError, CommandOutcome, fail, print_problem};
 
 const AFTER_HELP: &str = "\
-On a terminal, the command shows the plan, asks, and follows the replay. In a
-script, and with --output, --suspend or --not-before, it only creates the
-replay. --watch and --wait follow it without asking.
+The command shows the plan, asks, and follows the replay to its result. --yes
+and --dry-run do the same without a question, also in a script. A script without
+them only creates the replay, and so do --suspend, --not-before and
+--after-release without --watch or --wait.
 
 With --broker and --queue, the command needs no cluster, and moves the messages
 itself: see docs/guides/existing-dlq.md.
 
 Exit codes:
-  0  created; if the command follows the replay: all selected messages were
-     moved, or the plan of a dry run is ready
+  0  all selected messages were moved, the plan of a dry run is complete, or the
+     replay was only created
   1  an error, you did not confirm, or the replay failed
-  3  completed, but some selected messages stayed or were no longer in the queue
+  3  incomplete: some messages stayed, were not read or may be lost, or a cause,
+     id or fingerprint has no match
   4  ended early: stopped by the replay guard or a limit, or cancelled by a user
-  5  with --wait: the replay waits for approval
+  5  with --yes or --wait: the replay waits for approval
   6  refused: no message was moved
   7  all selected messages were moved, but some failed again
 
 Ctrl-C ends a replay with --queue. To end another one: redrive cancel NAME
-With --selector or --all, Ctrl-C deletes the replays that have not started, and
-the exit code is that of the worst result.";
+With --selector or --all, the command waits for approvals, Ctrl-C deletes the
+replays that have not started, and the exit code is that of the worst result.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -89,7 +94,7 @@ pub(in crate::cli) struct ReplayArguments {
     #[arg(long, conflicts_with_all = ["watch", "wait"])]
     print: bool,
 
-    /// Print the DlqReplay as json or yaml: as it was created, or with --watch and --wait as it is in the end.
+    /// Print the DlqReplay as json or yaml: as it is in the end if the command waits, and otherwise as it was created.
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t, hide_possible_values = true)]
     output: OutputFormat,
 
@@ -105,11 +110,11 @@ pub(in crate::cli) struct ReplayArguments {
     #[arg(long, conflicts_with_all = ["pipelines", "name", "print", "yes"])]
     follow: bool,
 
-    /// Show the whole plan, even on a terminal.
+    /// Show the whole plan, and all counts of the result.
     #[arg(long, conflicts_with = "print")]
     details: bool,
 
-    /// Skip the confirmation prompt.
+    /// Start without confirmation, and wait for the result as --wait does.
     #[arg(short, long, conflicts_with = "print")]
     yes: bool,
 
@@ -278,8 +283,7 @@ pub(in crate::cli) struct ReplayArguments {
     #[arg(long, value_name = "IMAGE", help_heading = "Time")]
     after_release: Option<String>,
 
-    /// Maximum duration, from the first message. Default: 1h, and longer for a large replay that you confirm on a
-    /// terminal.
+    /// Maximum duration, from the first message. Default: twice the expected duration, rounded up to whole hours.
     #[arg(long, value_name = "DURATION", help_heading = "Time")]
     deadline: Option<Duration>,
 
@@ -294,7 +298,7 @@ pub(in crate::cli) struct ReplayArguments {
 
 impl ReplayArguments {
     fn text_length(&self) -> TextLength {
-        if !self.details && stdout().is_terminal() { TextLength::Brief } else { TextLength::Whole }
+        if self.details { TextLength::Whole } else { TextLength::Brief }
     }
 
     fn screen(&self, replay: &DlqReplay, capabilities: Capabilities) -> Screen {
@@ -303,17 +307,23 @@ impl ReplayArguments {
         screen
     }
 
-    /// Whether to plan, ask and follow interactively. Flags that scripts use turn this off, because a script inherits
-    /// its user's terminal.
+    /// Whether the replay is created suspended, and deleted unless the user confirms it. Flags that scripts use turn this
+    /// off, because a script inherits its user's terminal.
     fn is_interactive(&self) -> bool {
-        let is_scripted = self.watch
-            || self.wait
-            || self.suspend
-            || self.not_before.is_some()
-            || self.after_release.is_some()
-            || self.output != OutputFormat::Text;
+        let is_scripted = self.watch || self.wait || self.starts_later() || self.output != OutputFormat::Text;
         let is_preview = self.dry_run && self.justification.is_none();
-        !is_scripted && (is_preview || stdin().is_terminal() && stdout().is_terminal())
+        let can_ask = !self.yes && !self.dry_run && stdin().is_terminal() && stdout().is_terminal();
+        !is_scripted && (is_preview || can_ask)
+    }
+
+    fn starts_later(&self) -> bool {
+        self.suspend || self.not_before.is_some() || self.after_release.is_some()
+    }
+
+    /// `None` if the command only creates the replay.
+    fn until(&self) -> Option<Until> {
+        let waits = self.wait || (self.yes || self.dry_run) && !self.starts_later();
+        if self.watch { Some(Until::Ended) } else { waits.then_some(Until::EndedOrAwaitsApproval) }
     }
 }
 
@@ -378,19 +388,30 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Comm
     if arguments.is_interactive() {
         return interactive::run(arguments, &cluster, manifest, capabilities).await;
     }
-    let created = create::create(&cluster, manifest, arguments.name.is_none()).await?;
-    let name = created.metadata.name.clone().unwrap_or_default();
-    let done = format!("dlqreplay/{name} created in namespace {}\n", cluster.namespace);
-    let Some(until) = until(arguments) else {
-        arguments.output.print_resource(&created, &done);
+    let Some(until) = arguments.until() else {
+        let created = create::create(&cluster, manifest, arguments.name.is_none()).await?;
+        arguments.output.print_resource(&created, &describe_creation(&created));
+        let follow = SuggestedCommand::new(&["replay", "--follow", &created.name_any()])
+            .with(arguments.cluster.flags());
+        eprint!("The command has not waited for a result. To follow the replay:\n{}", follow.to_block());
         return Ok(CommandOutcome::Success);
     };
-    match arguments.output {
-        OutputFormat::Text => drop(print(&done)),
-        // Standard output is for the result.
-        OutputFormat::Json | OutputFormat::Yaml => eprint!("{done}"),
+    let mut interrupted = Box::pin(interruption()?);
+    let mut screen = arguments.screen(&manifest, capabilities);
+    if arguments.output == OutputFormat::Text {
+        screen.text.causes = interactive::read_causes(&cluster, &manifest, &mut interrupted).await?;
     }
-    arguments.screen(&created, capabilities).follow(&cluster, &created, until).await
+    let created = create::create(&cluster, manifest, arguments.name.is_none()).await?;
+    screen.result(&describe_creation(&created));
+    interactive::follow_unless_interrupted(arguments, &cluster, screen, &created, until, interrupted).await
+}
+
+fn describe_creation(replay: &DlqReplay) -> String {
+    format!(
+        "dlqreplay/{} created in namespace {}\n",
+        replay.name_any(),
+        replay.namespace().unwrap_or_default()
+    )
 }
 
 async fn follow_existing(
@@ -407,13 +428,5 @@ async fn follow_existing(
     let capabilities = crate::cli::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
     let mut screen = arguments.screen(&replay, capabilities);
     screen.shown_plan = None;
-    screen.follow(&cluster, &replay, until(arguments).unwrap_or(Until::Ended)).await
-}
-
-fn until(arguments: &ReplayArguments) -> Option<Until> {
-    match (arguments.watch, arguments.wait) {
-        (true, _) => Some(Until::Ended),
-        (_, true) => Some(Until::EndedOrAwaitsApproval),
-        _ => None,
-    }
+    screen.follow(&cluster, &replay, arguments.until().unwrap_or(Until::Ended)).await
 }

@@ -484,7 +484,7 @@ pub(super) async fn submit(
     console: &Console,
     namespace: String,
     filter: &MessageFilter,
-    mut wanted: DlqReplay,
+    wanted: DlqReplay,
     query: &str,
 ) -> PageResult {
     let pipeline = wanted.spec.pipeline_ref.name.clone();
@@ -496,7 +496,6 @@ pub(super) async fn submit(
     let cluster = console.cluster_for(&namespace, &pipeline)?;
     console.cluster_for(&namespace, &wanted.name_any())?;
     check_team_request(console, &namespace, &wanted.spec).await?;
-    create::derive_deadline(&cluster, &mut wanted.spec).await;
     let created = match create::create(&cluster, wanted.clone(), false).await {
         Err(ActionError::Conflict(_)) => {
             let existing = cluster.api::<DlqReplay>().get(&wanted.name_any()).await?;

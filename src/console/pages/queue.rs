@@ -131,8 +131,9 @@ fn results(
                     (header_hints::notices(index, words))
                 }
                 _ if progress.is_pending() => { p.empty { "The causes appear while the " (words.queue) " is read." } }
-                Some(_) if search.filter.is_filtered() => {
-                    p.empty { "No " (words.message) " matches. " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
+                Some((index, _)) if search.filter.is_filtered() => {
+                    @let is_complete = progress.coverage.is_complete() && search.search_gaps(index).0.is_empty();
+                    p.empty { "No " (words.message) " matches" @if !is_complete { ", but the search was incomplete" } ". " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
                 }
                 Some(_) if progress.change.is_some() || !progress.coverage.is_complete() => { p.empty { "The last read found no dead letters." } }
                 Some(_) => { p.empty { "There are no dead letters." } }

@@ -8,8 +8,8 @@ use redrive_dead_letter::message::truncate;
 use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{
-    AdmittedBy, DEFAULT_DEADLINE, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary,
-    Selection, StoredCode, Time,
+    AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary, Selection, StoredCode,
+    Time,
 };
 use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
@@ -262,7 +262,7 @@ pub(super) fn plan(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
                 ("Expires", expiry(replay, plan)),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
                 ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() || capabilities.has_leased_reads { "at least " } @else { "about " } (span(duration.as_millis())) })),
-                ("Deadline", Some(html! { (replay.spec.deadline.unwrap_or(DEFAULT_DEADLINE)) " after the first " (words.message) })),
+                ("Deadline", Some(html! { (replay.deadline()) " after the first " (words.message) })),
                 ("Hash", Some(html! { code title=(plan.hash) { (truncate(&plan.hash, 12)) } })),
             ]))
             @for finding in &plan.findings {

@@ -246,8 +246,8 @@ impl QueueSearch {
         }
     }
 
-    /// The parts of messages to which the filter could not be applied.
-    fn search_gaps(&self, index: &MessageIndex) -> Markup {
+    /// The parts of messages to which the filter could not be applied. Empty for a complete search.
+    pub(super) fn search_gaps(&self, index: &MessageIndex) -> Markup {
         let words = self.capabilities().words;
         let mut gaps = Vec::new();
         let text = self.filter.text_search().ok().flatten();

@@ -7,7 +7,6 @@ use kube::ResourceExt;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_resources::conditions::{ReplayReason, now};
 use redrive_resources::{Admission, DlqReplay, ReplayRecord};
-use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::counted;
 use redrive_worker::plan::NewPlan;
 
@@ -124,14 +123,7 @@ async fn save_plan(
         context.replays.stored_plans.save(replay, &mut shown, &messages, words).await?;
     }
     let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, "the plan is complete");
-    let unknown_causes = shown.finding(FindingCode::CauseNotFound).map(str::to_owned);
     save(replay, &update, context, |status| status.plan = Some(shown)).await?;
-    // The rule of recovery lists causes that need not exist.
-    if let Some(message) = unknown_causes.filter(|_| !replay.is_automatic()) {
-        let reason = FindingCode::CauseNotFound.as_str();
-        let action = replay.spec.operation().as_str();
-        context.events.publish(replay, EventKind::Warning, reason, action, &message).await;
-    }
     context.replays.plans.on_saved(&uid(replay));
     Ok(())
 }

@@ -64,10 +64,6 @@ impl<'a> ReplayFacts<'a> {
         self.pipeline.as_ref().is_some_and(|pipeline| pipeline.spec.broker.capabilities().has_ledger)
     }
 
-    pub(super) fn has_leased_reads(&self) -> bool {
-        self.pipeline.as_ref().is_some_and(|pipeline| pipeline.spec.broker.capabilities().has_leased_reads)
-    }
-
     /// The time that has passed since a moment; zero for one in the future.
     pub(super) fn since(&self, time: &Time) -> Duration {
         Duration::try_from(self.now.duration_since(time.0)).unwrap_or_default()

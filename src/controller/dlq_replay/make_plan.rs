@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use redrive_brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use redrive_dead_letter::words::BrokerWords;
+use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{DlqReplay, MessageKey, ReplayPlan, RetryPipeline};
@@ -15,7 +16,7 @@ use redrive_worker::plan::NewPlan;
 use tokio_util::sync::CancellationToken;
 
 use super::planning::PlanFailure;
-use super::{decoded, line, originals, recovery_inputs, resolve};
+use super::{decoded, line, originals, recovery_inputs, replay_history, resolve};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 
@@ -55,11 +56,7 @@ pub(super) async fn make_plan(
     let mut run = replay
         .to_settings(pipeline)
         .map_err(|error| PlanFailure::permanent(ReplayReason::InvalidSpec, error.to_string()))?;
-    if replay.is_automatic() {
-        let withheld = recovery_inputs::withheld_messages(pipeline, context).await;
-        run.withheld = withheld.map_err(|error| failure(error.to_string(), true))?;
-        run.recovery.old_undated = context.replays.old_undated.get(pipeline).or(run.recovery.old_undated);
-    }
+    add_history(&mut run, replay, pipeline, context).await.map_err(|message| failure(message, true))?;
     let broker = resolve::broker(pipeline, context, failed_before).await;
     let broker = broker.map_err(|error| failure(error.to_string(), true))?;
     if !replay.spec.dry_run {
@@ -105,6 +102,24 @@ pub(super) async fn make_plan(
     plan.shown.add_findings(check_key(pipeline));
     plan.shown.add_findings(check_audit(context, words).await);
     Ok(plan)
+}
+
+/// Adds what earlier replays have done.
+async fn add_history(
+    run: &mut RunSettings,
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    context: &Context,
+) -> Result<(), String> {
+    if replay.is_automatic() {
+        let withheld = recovery_inputs::withheld_messages(pipeline, context).await;
+        run.withheld = withheld.map_err(|error| error.to_string())?;
+        context.replays.recovery_memories.get(pipeline).apply_to(&mut run.recovery);
+    } else if replay.spec.selected_names().next().is_some() {
+        let moved = replay_history::moved_before(replay, context).await;
+        run.moved_before = Arc::new(moved.map_err(|error| error.to_string())?);
+    }
+    Ok(())
 }
 
 /// The pipeline's reconciliation checks only its own connection, and the worker refuses another broker.

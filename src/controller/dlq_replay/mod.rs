@@ -66,7 +66,7 @@ pub(crate) struct Replays {
     workers: workers::ReplayWorkers,
     plans: planning::Plans,
     stored_plans: stored_plans::StoredPlans,
-    pub(super) old_undated: recovery_inputs::OldUndatedMessages,
+    pub(super) recovery_memories: recovery_inputs::RecoveryMemories,
     claims: line::TurnClaims,
     store: Store<GuardedReplay>,
     due: mpsc::Sender<ObjectRef<GuardedReplay>>,

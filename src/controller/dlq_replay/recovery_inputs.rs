@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use parking_lot::Mutex;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_replay::selection::schedule::{AttemptsByKey, RecoveryContext};
 use redrive_resources::{DlqReplay, RetryPipeline};
 
 use super::decoded;
@@ -14,21 +15,36 @@ use crate::controller::api_server::WriteError;
 
 type MessageSet = Arc<HashSet<Fingerprint>>;
 
-/// The undated messages that were in each DLQ before recovery watched it, by the pipeline's UID.
-#[derive(Default)]
-pub(crate) struct OldUndatedMessages(Mutex<HashMap<String, MessageSet>>);
+/// What the task of recovery knows of the dead letters of one pipeline.
+#[derive(Clone, Default)]
+pub(crate) struct RecoveryMemory {
+    /// The undated messages that were in the DLQ before recovery watched it.
+    pub(crate) old_undated: Option<MessageSet>,
+    pub(crate) attempts: Arc<AttemptsByKey>,
+}
 
-impl OldUndatedMessages {
-    pub(crate) fn set(&self, pipeline: &str, messages: Option<MessageSet>) {
-        let mut all = self.0.lock();
-        match messages {
-            Some(messages) => all.insert(pipeline.to_owned(), messages),
-            None => all.remove(pipeline),
-        };
+impl RecoveryMemory {
+    pub(crate) fn apply_to(self, context: &mut RecoveryContext) {
+        context.old_undated = self.old_undated.or(context.old_undated.take());
+        context.remembered = self.attempts;
+    }
+}
+
+/// By the pipeline's UID.
+#[derive(Default)]
+pub(crate) struct RecoveryMemories(Mutex<HashMap<String, RecoveryMemory>>);
+
+impl RecoveryMemories {
+    pub(crate) fn set(&self, pipeline: &str, memory: RecoveryMemory) {
+        self.0.lock().insert(pipeline.to_owned(), memory);
     }
 
-    pub(super) fn get(&self, pipeline: &RetryPipeline) -> Option<MessageSet> {
-        self.0.lock().get(&pipeline.uid()?).cloned()
+    pub(crate) fn remove(&self, pipeline: &str) {
+        self.0.lock().remove(pipeline);
+    }
+
+    pub(super) fn get(&self, pipeline: &RetryPipeline) -> RecoveryMemory {
+        pipeline.uid().and_then(|uid| self.0.lock().get(&uid).cloned()).unwrap_or_default()
     }
 }
 

@@ -4,10 +4,13 @@
 
 use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt};
+use redrive_replay::selection::unmatched::MovedNames;
 use redrive_resources::replay_history::{FinishedReplay, ReplayHistory};
 use redrive_resources::{DlqReplay, RetryPipeline};
 use serde_json::json;
 
+use super::decoded;
+use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 
 /// Records the request of a user before it moves anything. Idempotent.
@@ -36,6 +39,30 @@ pub(super) async fn remember_end(
         log(replay, &record, "the audit record of a finished replay");
     }
     Ok(())
+}
+
+/// What earlier replays with the same operation have moved out of the same queue. The replays that still exist have more
+/// names than their records.
+pub(super) async fn moved_before(replay: &DlqReplay, context: &Context) -> Result<MovedNames, WriteError> {
+    let spec = &replay.spec;
+    let api: Api<ReplayHistory> =
+        Api::namespaced(context.client.clone(), &replay.namespace().unwrap_or_default());
+    let history = match written(api.get_opt(&spec.pipeline_ref.name)).await {
+        Err(error) if error.is_permanent() => None,
+        history => history?,
+    };
+    let records = history.into_iter().flat_map(|history| history.spec.replays);
+    let records =
+        records.filter(|record| record.operation == spec.operation() && record.from == json!(spec.from()));
+    let is_alike = |other: &&DlqReplay| {
+        other.namespace() == replay.namespace()
+            && other.spec.pipeline_ref == spec.pipeline_ref
+            && other.spec.operation() == spec.operation()
+            && other.spec.from() == spec.from()
+    };
+    let stored = context.replays.all();
+    let existing = decoded(&stored).into_iter().filter(is_alike).flat_map(DlqReplay::moved_names);
+    Ok(records.flat_map(|record| record.moved_names).chain(existing).collect())
 }
 
 /// A history that can't be written, as with the CRDs and roles of earlier versions, must not block its pipeline. The log

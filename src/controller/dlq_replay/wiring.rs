@@ -57,7 +57,7 @@ pub(crate) fn parts(
         guard,
         workers,
         plans: planning::Plans::default(),
-        old_undated: Default::default(),
+        recovery_memories: Default::default(),
         claims: line::TurnClaims::default(),
         store: writer.as_reader(),
         due: sender,

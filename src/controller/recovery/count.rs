@@ -13,6 +13,7 @@ use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::undated;
 use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::schedule::AttemptsByKey;
 use redrive_replay::settings::RunFence;
 use redrive_resources::{DlqReplay, RetryPipeline, UndatedMessages};
 use redrive_worker::clock;
@@ -29,6 +30,7 @@ pub(crate) struct CountRequest {
     pub(super) old_undated: Option<OldUndated>,
     /// Whether all undated messages count as old, because any of them may have been replayed.
     pub(super) headers_dropped: bool,
+    pub(super) remembered: Arc<AttemptsByKey>,
     /// The messages of users' replays that are paused or await approval.
     pub(crate) withheld: Arc<HashSet<Fingerprint>>,
 }
@@ -76,6 +78,7 @@ pub(crate) async fn count(
     run.criteria.queues = dlq.with_routes(&run.criteria.queues).await?;
     run.recovery.ledger_start = dlq.history_since();
     run.recovery.after_rollout = request.after_rollout;
+    run.recovery.remembered = request.remembered;
     run.withheld = request.withheld;
     run.recovery.old_undated = request.old_undated.map(|old| old.messages).or(run.recovery.old_undated);
     let mut stored = pipeline.recovery_status().and_then(|status| status.undated.clone()).unwrap_or_default();

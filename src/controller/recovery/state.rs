@@ -8,8 +8,8 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use redrive_brokers::interface::{BrokerError, ScanError};
 use redrive_dead_letter::message::broker::BrokerKind;
-use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_dead_letter::time::TimestampExt;
+use redrive_replay::recovery::attempt_memory::AttemptMemory;
 use redrive_replay::recovery::count::DeadLetterCensus;
 use redrive_replay::recovery::retry_breaker::RetryBreaker;
 use redrive_replay::recovery::timing::{AttemptResult, RecoveryTiming};
@@ -29,6 +29,7 @@ use super::decision::{Blockage, RecoveryFacts, RecoveryStep, UNREADABLE, decide}
 use super::explanation::to_time;
 use super::sampling::PipelineSample;
 use crate::controller::consumer_verdicts::LastConsumerCheck;
+use crate::controller::dlq_replay::recovery_inputs::RecoveryMemory;
 
 /// What follows from one generation of a pipeline's spec.
 struct CheckedRule {
@@ -79,6 +80,7 @@ pub(crate) struct PipelineRecovery {
     breaker: RetryBreaker,
     census: DeadLetterCensus,
     old_undated: Option<OldUndated>,
+    attempts: AttemptMemory,
     /// Whether a message has lost its count of replays since the last complete read.
     headers_dropped: bool,
     overload: Option<RecoveryOverload>,
@@ -113,6 +115,7 @@ impl PipelineRecovery {
             breaker: RetryBreaker::new(now),
             census: DeadLetterCensus::default(),
             old_undated: None,
+            attempts: AttemptMemory::default(),
             headers_dropped: false,
             overload: status.overload,
             tested_rollout: status.tested_rollout,
@@ -155,9 +158,11 @@ impl PipelineRecovery {
         self.replay.as_ref().map(|replay| replay.name.as_str())
     }
 
-    /// The undated messages that a plan must not take for new ones.
-    pub(crate) fn old_undated(&self) -> Option<Arc<HashSet<Fingerprint>>> {
-        self.old_undated.as_ref().map(|old| old.messages.clone())
+    pub(crate) fn memory(&self) -> RecoveryMemory {
+        RecoveryMemory {
+            old_undated: self.old_undated.as_ref().map(|old| old.messages.clone()),
+            attempts: self.attempts.attempts(),
+        }
     }
 
     pub(crate) fn on_sample(&mut self, sample: Result<Option<PipelineSample>, BrokerError>, now: Timestamp) {
@@ -194,6 +199,7 @@ impl PipelineRecovery {
             after_rollout: self.untested_rollout.as_ref().map(|end| end.0),
             old_undated: self.old_undated.clone(),
             headers_dropped: self.headers_dropped,
+            remembered: self.attempts.attempts(),
             withheld: Arc::default(),
         };
         if is_empty && self.has_read && !self.headers_dropped {
@@ -212,7 +218,10 @@ impl PipelineRecovery {
         match result {
             // An outage has begun or ended during the read.
             Ok(counted) if counted.excused_since != self.timing.excused_since() => self.timing.forget_count(),
-            Ok(CountedDeadLetters { census, took, old_undated, .. }) => {
+            Ok(CountedDeadLetters { mut census, took, old_undated, .. }) => {
+                if self.attempts.on_read(std::mem::take(&mut census.unmarked), now) {
+                    return self.timing.forget_count();
+                }
                 let retries = if self.rule.acknowledges_retries { self.rule.retries as u64 } else { 0 };
                 self.timing.learn_acknowledgements(&census, retries);
                 self.timing.on_count(census.count, took, now);
@@ -381,8 +390,10 @@ impl PipelineRecovery {
         tracing::info!(replay = open.name, ?result, "an automatic replay has ended");
         self.timing.on_replay_ended(result, now);
         self.is_result_unknown = false;
-        self.headers_dropped |=
-            ended.and_then(DlqReplay::progress).is_some_and(|progress| progress.headers_dropped);
+        if let Some(progress) = ended.and_then(DlqReplay::progress) {
+            self.headers_dropped |= progress.headers_dropped;
+            self.attempts.on_replay_ended(progress.replayed.unsigned_abs(), progress.headers_dropped, now);
+        }
         match ended.and_then(DlqReplay::summary).filter(|summary| summary.result != Cancelled) {
             None => self.timing.restart(open.is_cancelled, now),
             Some(summary)

@@ -96,7 +96,7 @@ impl RecoveryTask {
             }
         }
         self.stop_count().await;
-        self.context.replays.old_undated.set(&self.uid, None);
+        self.context.replays.recovery_memories.remove(&self.uid);
     }
 
     fn stored(&self) -> Option<Arc<RetryPipeline>> {
@@ -119,7 +119,7 @@ impl RecoveryTask {
             self.stop_count().await;
         }
         self.collect_count().await;
-        self.context.replays.old_undated.set(&self.uid, self.state.old_undated());
+        self.context.replays.recovery_memories.set(&self.uid, self.state.memory());
         let has_budget = self.context.budget_of(&self.uid).is_none_or(|budget| budget.may_survey());
         self.state.timing.set_budget(has_budget);
         let consumers = self.context.consumer_verdicts.get(&self.uid);

@@ -48,7 +48,7 @@ async fn result_names_the_archive_only_if_there_is_one(#[case] flag: &str, #[cas
         fill(&v, DLQ, 5).await;
         let Ended { code, out, err } = command(&v, &format!("{REPLAY}{flag}")).output().unwrap().into();
         assert_eq!(code, 0, "{out}{err}");
-        assert_eq!(out.matches("The originals are in").count(), archives, "{out}");
+        assert_eq!(out.matches("To restore the originals").count(), archives, "{out}");
         assert_eq!(count_archives(&v), archives);
         assert_eq!(empty(&v, WORK).await, [0, 1, 2, 3, 4]);
     })

@@ -81,7 +81,7 @@ async fn shared_dlq(v: &Vhost) {
 async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_keys() {
     in_vhost(V43, "direct-shared", async |v| {
         shared_dlq(&v).await;
-        assert_ends(&v, "replay --dry-run", 0, "--to queue:NAME");
+        assert_ends(&v, "replay --dry-run", 3, "--to queue:NAME");
         let origins = r#"failed in "mail" (2), "{queue}" (2), an unknown queue"#;
         assert_ends(&v, "replay --dry-run --to queue:mail", 0, origins);
         assert_ends(&v, "replay --dry-run --to queue:nope", 6, "correct --to,");
@@ -100,7 +100,7 @@ async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_
         assert!(
             !v.management.declarations(&v.name).await.unwrap().exchanges.contains_key("mail.return.replay")
         );
-        assert_ends(&v, "replay --yes --without-consumers --limit 3", 3, "Completed");
+        assert_ends(&v, "replay --yes --without-consumers --limit 3", 0, "Completed");
         assert_eq!((v.ready("mail").await, v.ready("{queue}").await), (2, 1));
         assert_ends(&v, "replay --yes --without-consumers", 3, "Completed");
         for queue in ["mail", "{queue}"] {
@@ -126,7 +126,7 @@ async fn edit_archives_the_moved_originals_of_each_work_queue() {
         let edit = "replay --yes --without-consumers --limit 3 --set-header tenant=acme --archive kept";
         assert_ends(&v, r#"replay --yes --patch [{"op":"remove","path":"/a"}]"#, 6, "covers no message");
         assert_ends(&v, &format!("{edit}/file"), 6, "can't be written");
-        assert_ends(&v, edit, 3, "header tenant\n      - (none)\n      + acme");
+        assert_ends(&v, edit, 0, "header tenant\n      - (none)\n      + acme");
         assert_eq!([edited("mail").await, edited("{queue}").await], [(2, 2), (1, 1)]);
         for archive in ["kept", "kept.2"] {
             assert_ends(&v, &format!("restore {archive}"), 0, "restored");
@@ -194,7 +194,7 @@ async fn dead_letters_of_a_pipeline_are_refused() {
         v.exchange("mail.return.replay", "fanout", []).await;
         v.bind("mail.return.replay", "mail", "", []).await;
         assert_ends(&v, "replay --yes --to discard", 6, "redrive replay PIPELINE");
-        assert_ends(&v, "replay --dry-run --first-death-queue {queue}", 0, "replay 2 messages");
+        assert_ends(&v, "replay --dry-run --first-death-queue {queue}", 3, "Selected      2 of 5");
         v.exchange("redrive.owner", "headers", []).await;
         let owner = [("cluster", "c"), ("namespace", "shop"), ("name", "mail"), ("uid", "u")];
         v.bind("redrive.owner", DLQ, "", owner.map(|(key, value)| (key, value.into()))).await;

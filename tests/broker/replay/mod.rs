@@ -9,3 +9,4 @@ mod order;
 mod progress;
 mod route_changes;
 mod routes;
+mod success;

@@ -36,7 +36,8 @@ async fn purged_messages_are_not_finished() {
         channel.queue_purge(WORK.into(), Default::default()).await.unwrap();
         held.ack(Default::default()).await.unwrap();
 
-        let Ended { out, .. } = replay.wait_with_output().unwrap().into();
+        let Ended { code, out, .. } = replay.wait_with_output().unwrap().into();
+        assert_eq!(code, 3, "{out}");
         assert!(out.contains("may have been purged") && !out.contains("consumers finished"), "{out}");
         fs::remove_dir_all(directory(&v)).unwrap();
     })

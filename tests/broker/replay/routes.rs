@@ -52,7 +52,7 @@ async fn collected_messages_pass_their_exchange_again_unless_they_are_still_unro
             v.bind("events", queue, queue, []).await;
         }
         assert_ends(&v, "replay --dry-run --to origin --set-header a=b", 6, "edited headers");
-        assert_ends(&v, "replay --dry-run --to origin", 0, r#""copy""#);
+        assert_ends(&v, "replay --dry-run --to origin", 3, r#""copy""#);
         assert_ends(&v, "replay --yes --to origin --without-consumers", 3, "no binding");
         for (queue, key) in [("mail", "mail"), ("pay", "pay"), (DLQ, "unbound")] {
             let found = deliveries(&v, queue).await;

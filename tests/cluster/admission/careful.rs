@@ -49,6 +49,28 @@ fn numbers() -> Vec<Row> {
     rows
 }
 
+/// The defaults of the batch and the window follow the rate.
+fn derived_defaults() -> Vec<Row> {
+    let fast = || at("pace.messagesPerSecond", json!(8_000));
+    owned(vec![
+        ("the derived batch is added", fast(), at("pace.batch", json!(800)), None),
+        (
+            "a larger one is added",
+            fast(),
+            at("pace.batch", json!(801)),
+            Some("spec.pace.batch may be 800 at most"),
+        ),
+        ("the derived window is added", fast(), at("pace.window", json!(800)), None),
+        (
+            "a larger one is added",
+            fast(),
+            at("pace.window", json!(801)),
+            Some("spec.pace.window may be 800 at most"),
+        ),
+        ("the rate is lowered", fast(), at("pace.messagesPerSecond", json!(10)), None),
+    ])
+}
+
 fn at(path: &str, value: Value) -> Value {
     path.rsplit('.').fold(value, |inner, part| json!({part: inner}))
 }
@@ -183,6 +205,7 @@ fn refusal(complaint: &str) -> String {
 
 #[rstest]
 #[case("numbers", numbers())]
+#[case("derived", derived_defaults())]
 #[case("ramps", ramps())]
 #[case("spans", spans())]
 #[case("others", others())]

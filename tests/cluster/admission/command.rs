@@ -84,9 +84,11 @@ async fn approve_command_needs_a_plan_and_a_second_user() {
     let place = Place::new("command-approve").await;
     let Some((requester, approver, operator)) = people(&place).await else { return place.leave().await };
     let other = place.person("other@example.com", &["redrive-requester"]).await;
-    let created = run(&requester, &["replay", "orders", "--name", "orders-1", "--justification", WHY]);
+    let (code, out, err) =
+        run(&requester, &["replay", "orders", "--name", "orders-1", "--justification", WHY]);
     let said = format!("dlqreplay/orders-1 created in namespace {}\n", place.namespace);
-    assert_eq!(created, (0, said, String::new()));
+    assert_eq!((code, out), (0, said));
+    assert!(err.contains("redrive replay --follow orders-1"), "{err}");
     let stored = requester.edit("orders-1", json!({})).await.unwrap();
     assert_eq!(stored["spec"]["requestedBy"], REQUESTER);
 
@@ -233,7 +235,7 @@ async fn approval_of_a_discard_without_a_prompt_names_the_deletion() {
     let exact = json!({"plan": {"exact": {"messages": 7, "digest": "d"}}});
     operator.edit_status("a", merged(&planned(), &exact)).await.unwrap();
     let (_, out, err) = run(&approver, &["approve", "a", "--yes", "--limit", "100"]);
-    assert!(out.ends_with(": Redrive will delete 5 messages permanently\n"), "{out}{err}");
+    assert!(out.ends_with(": Redrive will delete 5 messages\n"), "{out}{err}");
     assert!(!out.contains("move") && !out.contains("replay"), "{out}");
     place.leave().await;
 }

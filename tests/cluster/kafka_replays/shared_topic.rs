@@ -18,7 +18,7 @@ async fn record_returns_to_its_own_topic_and_one_without_an_origin_stays() {
     scene.start(json!({"replayPolicy": {"allowedTargets": ["WorkQueue", "Queue"]}})).await;
 
     assert!(scene.command(&REPLAY, 6).await.contains("other topics share"));
-    scene.command(&[&REPLAY[..], &["--first-death-queue", &refunds]].concat(), 0).await;
+    scene.command(&[&REPLAY[..], &["--first-death-queue", &refunds]].concat(), 3).await;
 
     assert_eq!(scene.values(&refunds).await, ["refund"]);
     assert!(scene.values(&scene.work).await.is_empty());

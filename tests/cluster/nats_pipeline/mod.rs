@@ -64,7 +64,9 @@ async fn tour_collects_across_a_restart_replays_with_approval_and_deletes_only_e
 async fn lost_and_missed_messages_are_counted_and_the_remedy_of_the_condition_works() {
     let mut scene = NatsScene::new("nats-losses", "interest").await;
     scene.fail(&numbered("early", 3), Answer::Nak).await;
-    scene.start(json!({})).await;
+    scene.world.start();
+    scene.create("orders", json!({"broker": {"nats": {"keepTerminated": null}}})).await;
+    scene.until_verdict("Ready", "False TerminatedMessagesLost").await;
     let world = &scene.world;
     assert!(
         message(&scene.until_verdict(LOSSES, "False TerminatedMessagesLost").await, LOSSES)
@@ -87,6 +89,7 @@ async fn lost_and_missed_messages_are_counted_and_the_remedy_of_the_condition_wo
     scene.nats.update_stream(STREAM, json!({"republish": republish})).await;
     world.edit("orders", json!({"broker": {"nats": {"keepTerminated": true}}})).await;
     assert_eq!(scene.until_verdict(LOSSES, "True Healthy").await.status.unwrap().drift, None);
+    world.ready("orders").await;
     scene.fail(&numbered("kept", 2), Answer::term("invalid")).await;
     scene.until_count("/collector/collected", 2).await;
     assert_eq!(scene.dead_letters().await, numbered("kept", 2));

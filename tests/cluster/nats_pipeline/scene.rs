@@ -34,7 +34,7 @@ impl NatsScene {
     pub(crate) async fn create(&self, name: &str, fields: Value) {
         let mut manifest = self.world.manifest(name, json!({}));
         manifest["spec"] = json!({
-            "broker": {"nats": {"secretRef": {"name": SECRET}, "stream": STREAM, "consumer": CONSUMER}},
+            "broker": {"nats": {"secretRef": {"name": SECRET}, "stream": STREAM, "consumer": CONSUMER, "keepTerminated": false}},
             "source": {"ownership": "External"},
         });
         merge(&mut manifest["spec"], fields);

@@ -98,6 +98,8 @@ pub(super) struct Account {
     pub(super) moved: Vec<Letter>,
     /// Messages that have arrived since the start, behind the end marker.
     pub(super) late_arrivals: Vec<Letter>,
+    /// Whether the selector needs an age, and the plan has read a message without one.
+    has_unknown_ages: bool,
     pub(super) has_adaptive_pace: bool,
     pub(super) was_killed: bool,
     pub(super) was_cancelled: bool,
@@ -116,6 +118,7 @@ impl Account {
             planned,
             moved,
             late_arrivals,
+            has_unknown_ages: false,
             has_adaptive_pace: false,
             was_killed,
             was_cancelled,
@@ -145,6 +148,8 @@ impl Account {
             // The status omits the fraction of a second.
             self.planned = self.select(contents, plan.made.0 + jiff::SignedDuration::from_millis(999));
         }
+        self.has_unknown_ages = matches!(self.selector, Selector::OlderThan | Selector::NewerThan)
+            && contents.of(self.operation.queue()).iter().any(|letter| letter.failed_at().is_none());
         let expected = (count(contents.of(self.operation.queue())), count(&self.planned));
         assert_eq!((plan.in_queue, plan.matching), expected, "the counts of the plan: {self:?}");
         assert_causes(&plan.causes, &self.planned);
@@ -200,7 +205,9 @@ impl Account {
             ensure!(self.moved.is_empty() && summary.replayed == 0, "messages have moved without a read");
             let is_empty = self.planned.is_empty() && summary.result == ReplayReason::Completed;
             let has_only_exhausted = !self.planned.is_empty() && self.movable().is_empty();
-            let is_refused = has_only_exhausted && summary.result == ReplayReason::PreflightFailed;
+            let is_uncertain = self.planned.is_empty() && self.has_unknown_ages;
+            let is_refused =
+                (has_only_exhausted || is_uncertain) && summary.result == ReplayReason::PreflightFailed;
             ensure!(is_cancelled || is_empty || is_refused, "the replay has not run");
             return Ok(());
         }
@@ -278,7 +285,10 @@ impl Account {
             return self.check_stopped(summary, &outstanding);
         }
         ensure!(outstanding.is_empty() || may_stop_early, "planned messages have not moved: {outstanding:?}");
-        let has_shortfall = !outstanding.is_empty() || summary.disappeared > Some(0) || summary.skipped > 0;
+        let has_shortfall = !outstanding.is_empty()
+            || summary.disappeared > Some(0)
+            || summary.skipped > 0
+            || self.has_unknown_ages;
         let is_complete = count(&self.moved) == count(&self.permitted()) && self.movable() == self.planned;
         let is_true = match summary.result {
             ReplayReason::Completed => {

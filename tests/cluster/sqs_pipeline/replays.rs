@@ -44,7 +44,7 @@ async fn approved_replay_moves_only_the_planned_messages_of_its_work_queue() {
     assert_eq!((sqs.count_requests("ReceiveMessage").await, sqs.counts(DLQ).await.hidden), (0, 0));
     scene.fail(QUEUE, &numbered("late", 1)).await;
     world.approve("fix", 7).await;
-    assert_eq!(moved(&world.until_phase("fix", "Completed").await), 6);
+    assert_eq!(moved(&world.until_phase("fix", "CompletedWithFailures").await), 6);
     assert_eq!(scene.take(QUEUE).await, numbered("order", 6));
     assert_eq!(scene.take(DLQ).await, ["foreign-000", "late-000", "unknown"]);
     scene.world.leave().await;
@@ -119,6 +119,7 @@ async fn worker_with_a_secret_moves_a_whole_fifo_group_and_logs_each_message() {
     fields["deadLetter"]["name"] = json!("dead.fifo");
     // The plan sees only ten messages of the group, but the others count too.
     fields["replayPolicy"]["messagesWithoutApproval"] = json!(15);
+    fields["replayPolicy"]["messagesAre"] = json!("Events");
     scene.start(fields).await;
     let SqsScene { world, sqs, .. } = &scene;
     let replay = world.replay("fix", without_wait(json!({"select": {"routingKeys": ["ann"]}}))).await;

@@ -52,7 +52,8 @@ impl MemoryTransfer {
         };
         let expiring = target.as_ref().and_then(|name| {
             let state = broker.state.0.borrow();
-            let queue = state.queues.get(name).filter(|queue| queue.ttl.is_some())?;
+            let queue =
+                state.queues.get(name).filter(|queue| queue.ttl.is_some() || queue.drops_rejections)?;
             Some(Mutex::new(ExpiringTarget::new(name, queue)))
         });
         Ok(Self { broker, facts, from: settings.from.clone(), target, expiring })

@@ -87,6 +87,10 @@ impl MemoryBroker {
         self.change_queue(name, |queue| queue.counters = ClientActivity::default());
     }
 
+    pub(crate) fn remove_dead_letter_exchange(&self, name: &str) {
+        self.change_queue(name, |queue| queue.drops_rejections = true);
+    }
+
     pub(crate) fn open_consumer(&self, queue: &str) -> Result<MemoryConsumer, BrokerError> {
         Ok(MemoryConsumer { connection: self.subscribe(queue)?, queue: queue.to_owned() })
     }
@@ -110,6 +114,12 @@ impl MemoryConsumer {
 
     pub(crate) fn acknowledge(&self, held: &HeldMessage) -> Result<(), BrokerError> {
         self.connection.change(|state| state.queue_mut(&self.queue).map(|queue| queue.acknowledge(held.id)))
+    }
+
+    /// Rejects a message of a queue without a dead-letter exchange.
+    pub(crate) fn drop_message(&self, held: &HeldMessage) -> Result<(), BrokerError> {
+        self.connection
+            .change(|state| state.queue_mut(&self.queue).map(|queue| drop(queue.messages.remove(&held.id))))
     }
 
     /// Rejects a message, which the dead-letter routing leads to `next_queue`.

@@ -45,6 +45,8 @@ pub(super) struct MemoryQueue {
     /// The sum of its consumers' prefetch, if observers see it.
     pub(super) prefetch: Option<u64>,
     pub(super) dead_letter_queue: Option<String>,
+    /// Whether its exits report that it has no dead-letter exchange.
+    pub(super) drops_rejections: bool,
     pub(super) redeliveries: u64,
     /// Set once it has had a message with a priority.
     pub(super) has_priorities: bool,
@@ -99,7 +101,7 @@ impl MemoryQueue {
     }
 
     pub(super) fn to_position(&self, reported: ClientActivity) -> QueuePosition {
-        let ClientActivity { ready, held, delivered, .. } = reported;
+        let ClientActivity { ready, held, delivered, acknowledged, .. } = reported;
         let order = match self.offsets_per_message {
             Some(_) => QueueOrder::Offsets([(0, delivered..delivered + ready)].into()),
             None => QueueOrder::Deliveries(Some(delivered.saturating_sub(self.redeliveries))),
@@ -111,7 +113,10 @@ impl MemoryQueue {
             Some(_) => EvidenceGrade::Hint,
             None => EvidenceGrade::Proof,
         };
+        let unacknowledged =
+            delivered.saturating_sub(self.redeliveries).cast_signed() - acknowledged.cast_signed();
         QueuePosition {
+            unacknowledged_deliveries: self.offsets_per_message.is_none().then_some(unacknowledged),
             ready,
             held,
             delay,

@@ -11,21 +11,16 @@ use super::with_dead_letters;
 use crate::internal_tests::harness::{TestDirectReplay, WORK_QUEUE};
 
 #[rstest]
-#[case::confirmed(true, Value::Null, ReplayReason::Completed)]
-#[case::script(false, Value::Null, ReplayReason::DeadlineExceeded)]
-#[case::set_by_the_user(true, json!("1h"), ReplayReason::DeadlineExceeded)]
+#[case::derived(Value::Null, ReplayReason::Completed)]
+#[case::set_by_the_user(json!("1h"), ReplayReason::DeadlineExceeded)]
 #[tokio::test(start_paused = true)]
 async fn long_replay_either_completes_or_was_planned_with_a_warning(
-    #[case] is_confirmed: bool,
     #[case] deadline: Value,
     #[case] wanted: ReplayReason,
 ) {
     let fixture = with_dead_letters(10).await;
     let spec = json!({"pace": {"batch": 1, "pauseBetweenBatches": "10m"}, "deadline": deadline});
-    let mut direct = TestDirectReplay::plan(Arc::new(fixture.broker.clone()), "", &spec).await;
-    if is_confirmed {
-        direct.replay.extend_deadlines();
-    }
+    let direct = TestDirectReplay::plan(Arc::new(fixture.broker.clone()), "", &spec).await;
     let plan = direct.replay.parts[0].replay.status.clone().unwrap().plan.unwrap();
     let has_warning = plan.findings.iter().any(|finding| finding.code == FindingCode::DeadlineTooShort);
 

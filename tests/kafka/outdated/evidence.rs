@@ -23,7 +23,9 @@ async fn record_at_a_shifted_offset_is_not_its_own_successor() {
     orders.handle(&["local=a", "mirrored=a"]).await;
     orders.kafka.produce(&orders.dlt, &[orders.failed_in(&orders.billing, to_record("mirrored=a"))]).await;
 
-    orders.run("replay", &["--outdated=only", "--to=discard", "--yes", "--no-archive"]).fails();
+    orders
+        .run("replay", &["--outdated=only", "--to=discard", "--yes", "--no-archive"])
+        .has("no record is selected");
     orders.replay(&[]).succeeds();
 
     assert_eq!(orders.copies().await, ["mirrored=a"]);

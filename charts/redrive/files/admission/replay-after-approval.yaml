@@ -30,17 +30,27 @@ spec:
         ['pace.messagesPerSecond', 'pace.batch', 'pace.window', 'pace.ramp.from', 'pace.ramp.factor',
         'guard.stopOnReturnPercent', 'guard.minReturns', 'guard.canary.messages', 'guard.canary.tries',
         'guard.pauseAboveTargetDepth', 'guard.maxUnroutable']
+    # The defaults of the batch and the window follow the rate.
+    - name: tenths
+      expression: "[oldObject.spec, object.spec].map(spec, int(spec.?pace.?messagesPerSecond.orValue(10)) / 10)"
+    - name: batches
+      expression: "variables.tenths.map(tenth, tenth < 50 ? 50 : tenth > 2000 ? 2000 : tenth)"
+    - name: windows
+      expression: "variables.tenths.map(tenth, tenth < 500 ? 500 : tenth > 1000 ? 1000 : tenth)"
+    - name: specs
+      expression: "[oldObject.spec, object.spec]"
     # Without a ramp the replay starts at its full rate, and without pauseAboveTargetDepth the target queue can grow
     # without limit. Both omissions count as the largest number.
     - name: numberValues
       expression: >-
-        [oldObject.spec, object.spec].map(spec, [
-        spec.?pace.?messagesPerSecond.orValue(10), spec.?pace.?batch.orValue(50),
-        spec.?pace.?window.orValue(500), spec.?pace.?ramp.?from.orValue(9223372036854775807),
+        [0, 1].map(i, [variables.specs[i]].map(spec, [
+        spec.?pace.?messagesPerSecond.orValue(10),
+        spec.?pace.?batch.orValue(spec.?pace.?pauseBetweenBatches.hasValue() ? 50 : variables.batches[i]),
+        spec.?pace.?window.orValue(variables.windows[i]), spec.?pace.?ramp.?from.orValue(9223372036854775807),
         spec.?pace.?ramp.?factor.orValue(9223372036854775807), spec.?guard.?stopOnReturnPercent.orValue(20),
         spec.?guard.?minReturns.orValue(10), spec.?guard.?canary.?messages.orValue(5),
         spec.?guard.?canary.?tries.orValue(3), spec.?guard.?pauseAboveTargetDepth.orValue(9223372036854775807),
-        spec.?guard.?maxUnroutable.orValue(1)])
+        spec.?guard.?maxUnroutable.orValue(1)])[0])
     - name: raised
       expression: >-
         [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]

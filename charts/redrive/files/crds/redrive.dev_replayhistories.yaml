@@ -72,6 +72,14 @@ spec:
                       description: The messages that it replayed, set aside, quarantined or deleted.
                       format: int64
                       type: integer
+                    movedNames:
+                      description: The first causes, ids and fingerprints of those messages. A later replay can name them without an error.
+                      items:
+                        maxLength: 512
+                        type: string
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: atomic
                     name:
                       description: The name of the DlqReplay.
                       maxLength: 63

@@ -174,7 +174,7 @@ spec:
                         maxLength: 100
                         type: string
                       keepTerminated:
-                        description: Keep a copy of the last hour of the stream's messages, because interest and work queue streams delete a terminated message immediately. The stream must republish its messages for this. Default false.
+                        description: 'Keep a copy of the last hour of the stream''s messages, because interest and work queue streams delete a terminated message immediately. The stream must republish its messages for this. On such a stream, the pipeline is not Ready without this field: write false if the consumer never terminates a message.'
                         type: boolean
                       replaySubject:
                         description: 'A subject of the stream that only this consumer receives, and to which replays publish. Default: the original subject of each message.'
@@ -613,7 +613,7 @@ spec:
                     description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the work queue, or 10 messages per second without steady traffic. More if consumers were seen to handle more, but at most replayPolicy.maxRate.'
                     properties:
                       batch:
-                        description: Messages between two pauses, 1 to 100000. Default 50.
+                        description: 'Messages between two pauses, 1 to 100000. Default: a tenth of the rate, from 50 to 2000; with a pause, 50.'
                         format: int32
                         maximum: 100000.0
                         minimum: 1.0
@@ -665,7 +665,7 @@ spec:
                         - from
                         type: object
                       window:
-                        description: Messages in flight, 1 to 10000; a crash duplicates at most that many. Default 500.
+                        description: 'Messages in flight, 1 to 10000; a crash duplicates at most that many. Default: a tenth of the rate, from 500 to 1000.'
                         format: int32
                         maximum: 10000.0
                         minimum: 1.0
@@ -773,7 +773,7 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       outdated:
-                        description: 'Only on Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them.'
+                        description: 'On Kafka: records whose key has a newer record in the work topic that has not failed. Include selects them like all others, Exclude leaves them out, and Only selects no others. Exclude and Only also leave out the records for which that is unknown. Default: a replay follows replayPolicy.messagesAre, and a discard includes them. On SQS, Include moves the groups of a FIFO queue, which otherwise stay.'
                         enum:
                         - Include
                         - Exclude
@@ -870,7 +870,7 @@ spec:
                     minimum: 1.0
                     type: integer
                   messagesAre:
-                    description: 'Only on Kafka. States: only the last record of a key counts, so replays and recovery leave out outdated records. Events: every record counts, so they move all. Default: records that are or may be outdated stay, and the replay reports them.'
+                    description: 'Only on Kafka and SQS. States: only the last record of a key counts, so replays and recovery leave out outdated records. Events: every record counts, so they move all. Default: records that are or may be outdated stay, and the replay reports them. The groups of a FIFO queue move only with Events.'
                     enum:
                     - States
                     - Events
@@ -1514,8 +1514,8 @@ spec:
               rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type)))'
             - message: 'vhost does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.vhost))'
-            - message: 'replayPolicy.messagesAre applies only to Kafka: leave it out'
-              rule: has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.messagesAre))
+            - message: 'replayPolicy.messagesAre applies only to Kafka and SQS: leave it out'
+              rule: has(self.broker.kafka) || has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.messagesAre))
             - message: 'frameworkHeaders.partition applies only to Kafka: leave it out'
               rule: has(self.broker.kafka) || !(has(self.frameworkHeaders) && has(self.frameworkHeaders.partition))
             - message: 'frameworkHeaders.offset applies only to Kafka: leave it out'

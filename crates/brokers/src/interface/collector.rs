@@ -3,6 +3,7 @@
 use futures::future::BoxFuture;
 use redrive_replay::count::Count;
 use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
 
 use super::error::BrokerError;
 use crate::term::Term;
@@ -59,7 +60,8 @@ pub struct CollectorSpec {
     pub queue: String,
     /// The ownership marker: `CLUSTER/NAMESPACE/NAME`.
     pub owner: String,
-    pub keep_terminated: bool,
+    /// `None` if the author has not chosen.
+    pub keep_terminated: Option<bool>,
     pub replay_subject: Option<String>,
     /// The owner whose streams are taken over. A stream without a marker is never changed.
     pub previous_owner: Option<String>,
@@ -74,6 +76,13 @@ pub struct StreamComparison {
     pub blockers: Vec<Finding>,
     /// As [`DeadLetterCollector::findings`], for this spec.
     pub findings: Vec<Finding>,
+}
+
+impl StreamComparison {
+    /// A loss that the pipeline's author must prevent or rule out. The streams are declared nevertheless.
+    pub fn unresolved_loss(&self) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.is_error() && finding.code != FindingCode::AckPolicy)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

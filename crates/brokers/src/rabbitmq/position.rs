@@ -10,6 +10,7 @@ use super::management::Management;
 use crate::interface::BrokerError;
 
 const STATISTICS: &str = "?columns=name,arguments,message_stats.deliver_get,message_stats.redeliver,\
+    message_stats.ack,message_stats.deliver_no_ack,message_stats.get_no_ack,\
     messages_active_priorities,messages_ready_high,messages_ready_normal";
 
 impl Management {
@@ -33,6 +34,7 @@ impl Management {
         // A message that is requeued again and again must not look like progress.
         let first_deliveries =
             deliveries.map(|all| all.saturating_sub(counter("redeliver").unwrap_or_default()));
+        let handled: u64 = ["ack", "deliver_no_ack", "get_no_ack"].into_iter().filter_map(counter).sum();
         Ok(Some(QueuePosition {
             ready: ready.max(0).unsigned_abs(),
             held: (messages - ready).max(0).unsigned_abs(),
@@ -40,6 +42,9 @@ impl Management {
             order: QueueOrder::Deliveries(first_deliveries.filter(|_| messages > 0)),
             has_priorities: has_priorities(&statistics),
             deliveries,
+            unacknowledged_deliveries: Some(
+                first_deliveries.unwrap_or_default().cast_signed() - handled.cast_signed(),
+            ),
             ..QueuePosition::default()
         }))
     }

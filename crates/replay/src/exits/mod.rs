@@ -242,6 +242,14 @@ impl TargetExits {
         })
     }
 
+    /// Whether the target drops a rejected message.
+    pub fn drops_rejections(&self) -> bool {
+        self.exits.iter().filter(|exit| exit.kind == ExitKind::Rejection).any(|exit| {
+            exit.code == FindingCode::NoDeadLetterExchange
+                || exit.code == FindingCode::FailuresDropped && exit.effect != ExitEffect::Unverified
+        })
+    }
+
     /// Whether the pace needs [`RunDepth::tried`].
     pub fn paces_expiry(&self) -> bool {
         self.rules()

@@ -50,7 +50,8 @@ impl FailedRecords {
     pub(super) fn compare(&mut self, letters: &[KeyedLetter], attempt: Attempt, record: &Record) {
         let start = self.by_attempt.partition_point(|(other, _)| *other < attempt);
         for (_, index) in self.by_attempt[start..].iter().take_while(|(other, _)| *other == attempt) {
-            let (letter, comparison) = (&letters[*index as usize], &mut self.comparisons[*index as usize]);
+            let letter = &letters[*index as usize];
+            let comparison = &mut self.comparisons[*index as usize];
             let key = record.key.as_deref().map(KeyId::of_bytes);
             let has_same_value = ValueId::of_record(record) == letter.value;
             *comparison = if letter.has_key && key != Some(letter.key) {

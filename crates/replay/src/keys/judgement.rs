@@ -71,7 +71,8 @@ impl KeyRecords {
             if watched.own != OwnRecord::Unseen || watched.newer.is_some() && !is_misplaced {
                 continue;
             }
-            let (first, last) = (watched.first, self.last_handled(watched));
+            let first = watched.first;
+            let last = self.last_handled(watched);
             match last.filter(|_| self.letters.is_value_found(&self.letters.letters[index])) {
                 Some(last) => self.coverage.on_failed_record(last.record.timestamp),
                 None => self.coverage.extend(self.letters.topics.name(first.topic), first.partition),

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use redrive_dead_letter::kafka::record::{Record, RecordPosition, original_key};
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
-use redrive_dead_letter::topic_names::is_same_group;
+use redrive_dead_letter::topic_names::is_certainly_same_group;
 
 /// The hash of a key. It has 128 bits, because a collision could have a dead letter discarded as outdated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -187,8 +187,8 @@ pub(super) struct FailedAttempt {
 impl FailedAttempt {
     /// A record that has failed in another group has still reached this one.
     pub(super) fn concerns(&self, group: Option<u32>, groups: &NameTable) -> bool {
-        self.group
-            .zip(group)
-            .is_none_or(|(own, other)| own == other || is_same_group(groups.name(own), groups.name(other)))
+        self.group.zip(group).is_none_or(|(own, other)| {
+            own == other || is_certainly_same_group(groups.name(own), groups.name(other))
+        })
     }
 }

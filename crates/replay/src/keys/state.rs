@@ -123,7 +123,7 @@ impl OutdatedSelector {
         matches!(self, Self::Exclude | Self::States | Self::Undecided)
     }
 
-    /// Whether the selected records are the same, whatever arrives in the work topic.
+    /// Whether it leaves no record out of the selection. `Undecided` selects outdated records too, and then holds them.
     pub fn selects_all(self) -> bool {
         matches!(self, Self::Include | Self::Undecided)
     }

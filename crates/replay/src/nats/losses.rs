@@ -14,6 +14,9 @@ const OWN_COPY_REMEDY: &str = "let the consumer publish its own copy to the DLQ 
 
 #[derive(Clone, Copy, Debug)]
 pub enum KeepTerminated {
+    /// The author has not chosen.
+    Unset,
+    /// The author has stated that the consumer terminates no messages.
     Off,
     On,
     /// Its stream exists, but no longer receives messages.
@@ -37,7 +40,17 @@ pub fn loss_findings(
     findings.into_iter().flatten().collect()
 }
 
-/// A stream that deletes terminated messages does no harm while its consumer terminates none.
+impl From<Option<bool>> for KeepTerminated {
+    fn from(field: Option<bool>) -> Self {
+        match field {
+            None => Self::Unset,
+            Some(false) => Self::Off,
+            Some(true) => Self::On,
+        }
+    }
+}
+
+/// With [`KeepTerminated::Off`], a stream that deletes terminated messages does no harm until one is lost.
 pub fn weigh_by_losses(findings: &mut [Finding], stream: &StreamConfig, lost: u64) {
     if lost == 0 && !stream.deletes_exhausted() {
         for finding in
@@ -92,20 +105,28 @@ fn check_terminated(
         Finding::warning(FindingCode::TerminatedMessagesLost, message)
     };
     Some(match (&config.retention, keep_terminated) {
-        (StreamRetention::Limits, KeepTerminated::Off | KeepTerminated::Interrupted) => return None,
+        (
+            StreamRetention::Limits,
+            KeepTerminated::Unset | KeepTerminated::Off | KeepTerminated::Interrupted,
+        ) => return None,
         (StreamRetention::Limits, KeepTerminated::On) => Finding::info(
             FindingCode::KeepTerminatedUnneeded,
             format!("stream {stream} keeps terminated messages itself, so keepTerminated adds no stream"),
         ),
         (_, KeepTerminated::Interrupted) => lost("apply the pipeline again, to reconnect keepTerminated"),
+        (_, KeepTerminated::Unset) => Finding::error(
+            FindingCode::TerminatedMessagesLost,
+            format!(
+                "{loss}: set keepTerminated to true and {republish}, or to false if the consumer never calls term"
+            ),
+        ),
         (_, KeepTerminated::Off) if republishes_to_redrive(name, config) => lost("set keepTerminated"),
         (_, KeepTerminated::Off) => {
             lost(&format!("{OWN_COPY_REMEDY}, or set keepTerminated and {republish}"))
         }
-        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => Finding::warning(
-            FindingCode::RepublishMissing,
-            format!("{loss}: for keepTerminated, {republish}"),
-        ),
+        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => {
+            Finding::error(FindingCode::RepublishMissing, format!("{loss}: for keepTerminated, {republish}"))
+        }
         (_, KeepTerminated::On) => {
             let message = format!(
                 "keepTerminated saves a message that is collected within an hour of its publication and within the \
@@ -218,6 +239,22 @@ mod tests {
         let stream = from_value(json!({"retention": "interest"})).unwrap();
         let finding = check_terminated(&ConsumerName::from_queue("S/c").unwrap(), &stream, keep).unwrap();
         assert!(finding.message.contains(remedy), "{}", finding.message);
+    }
+
+    #[rstest]
+    #[case(json!({"retention": "workqueue"}), None, true)]
+    #[case(json!({"retention": "workqueue"}), Some(false), false)]
+    #[case(json!({"retention": "workqueue"}), Some(true), true)]
+    #[case(republishing("redrive.recent.S.>", false), Some(true), false)]
+    #[case(json!({"retention": "limits"}), None, false)]
+    fn loss_of_terminated_messages_is_an_error_until_it_is_prevented_or_ruled_out(
+        #[case] stream: Value,
+        #[case] field: Option<bool>,
+        #[case] is_error: bool,
+    ) {
+        let name = ConsumerName::from_queue("S/c").unwrap();
+        let finding = check_terminated(&name, &from_value(stream).unwrap(), field.into());
+        assert_eq!(finding.is_some_and(|finding| finding.is_error()), is_error);
     }
 
     #[test]

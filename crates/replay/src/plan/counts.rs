@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use redrive_dead_letter::broker_rules::dead_lettering_queues;
 use redrive_dead_letter::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
 use redrive_dead_letter::cause::{CauseValues, VariantSummary};
-use redrive_dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
+use redrive_dead_letter::compatibility::IncompatibleFormat;
 use redrive_dead_letter::edit::MessageEdit;
 use redrive_dead_letter::framework;
 use redrive_dead_letter::message::broker::BrokerKind;
@@ -25,6 +25,7 @@ use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::selection::message_groups::ordered_group;
 use crate::selection::parsed::{ParsedMessage, ParsedValues};
+use crate::selection::unmatched::UnmatchedNames;
 use crate::settings::setting_names::SettingNames;
 use crate::settings::{KeptReason, MessageDecision, ReplayTarget, RunFence};
 
@@ -58,12 +59,6 @@ pub struct SelectionCounts {
     pub assumed_own: u64,
     /// Selected messages that may not work in their consumer.
     pub incompatible: BTreeMap<IncompatibleFormat, u64>,
-    /// Selected messages that are known to come from AMQP 1.0 clients.
-    pub amqp10: u64,
-    /// Fingerprints of the selection for which no message was read.
-    pub missing_fingerprints: u64,
-    /// Whether the selection names causes.
-    pub selects_causes: bool,
     /// The largest frame of headers, in bytes.
     pub largest_headers: usize,
     /// Statistics of the selected messages.
@@ -194,7 +189,6 @@ impl SelectionCounter {
 
         // The fingerprint of a record covers its offset.
         let can_collide = message.origin.log_position().is_none();
-        let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
@@ -208,7 +202,6 @@ impl SelectionCounter {
         let mut list = &mut self.movable;
         match decision {
             MessageDecision::Publish { over_limit, message } => {
-                counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
                 self.outgoing.has_over_limit |= over_limit;
                 if !over_limit {
@@ -316,6 +309,10 @@ impl SelectionCounter {
         findings
     }
 
+    pub fn unmatched(&self) -> UnmatchedNames {
+        self.classifier.selection().unmatched()
+    }
+
     /// What the selection has assumed, or has not found.
     pub fn selection_findings(&self) -> Vec<Finding> {
         self.classifier.selection().warnings(self.broker.capabilities().words)
@@ -363,8 +360,6 @@ impl SelectionCounter {
         SelectionCounts {
             unjudged,
             colliding: self.count_collisions(),
-            selects_causes: !self.classifier.selection().criteria().causes.is_empty(),
-            missing_fingerprints: self.classifier.selection().missing_fingerprints(),
             variants: histogram
                 .causes
                 .iter()

@@ -22,6 +22,7 @@ use crate::selection::Criteria;
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::log_scope::LogScope;
 use crate::selection::schedule::RecoveryContext;
+use crate::selection::unmatched::MovedNames;
 use crate::settings::setting_names::SettingNames;
 use crate::settings::{Limits, ReplayControls, ReplayTarget, RunGuard, RunPace};
 
@@ -67,6 +68,10 @@ pub struct RunSettings {
     pub recovery: RecoveryContext,
     /// The messages that the plan leaves to other replays.
     pub withheld: Arc<HashSet<Fingerprint>>,
+    /// What earlier replays have moved, if the selection has names.
+    pub moved_before: Arc<MovedNames>,
+    /// Whether the spec sets the deadline. Otherwise the plan extends it.
+    pub has_own_deadline: bool,
     /// Empty while the plan is being made.
     pub planned: PlannedFacts,
     /// Whether a message of the planned groups moves only if it has failed in the work queue, regardless of the selection.

@@ -126,7 +126,7 @@ fn listed_fingerprint_selects_one_message_and_is_reported_if_missing() {
         [1, 2, 1, 1, 3].map(failed_at),
     );
     assert_eq!(counter.planned_messages(None).unwrap().0, fingerprints(&[1, 1, 3]));
-    assert_eq!(counter.counts().missing_fingerprints, 1);
+    assert_eq!(Vec::from_iter(counter.unmatched().names()), [&fingerprints(&[4])[0].to_string()]);
 }
 
 #[test]

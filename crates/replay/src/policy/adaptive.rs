@@ -16,6 +16,7 @@ use crate::engine::outcome::ReplayOutcome;
 use crate::engine::{DeliveredMessage, PassEnd};
 use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, ReplayRound, TargetSample};
 use crate::results::progress::FinishedMessages;
+use crate::results::replay_guard::exceeds;
 use crate::settings::RunPace;
 use crate::settings::thresholds::{MAX_FAILED_TESTS, MAX_WAIT, STATISTICS_DELAY, TEST_MESSAGES};
 
@@ -129,6 +130,11 @@ impl AdaptiveRounds {
             return RoundStage::Ended(ReplayOutcome::Stopped(why));
         }
         self.incomplete_reads = 0;
+        let rejected = evidence.consumers().rejected().saturating_sub(self.findings.returned);
+        if rejected >= TEST_MESSAGES && exceeds(rejected, controls.guard.stop_on_return_percent, replayed) {
+            let why = "the target drops the messages that fail again: give it a dead-letter exchange";
+            return RoundStage::Ended(ReplayOutcome::Stopped(why.to_owned()));
+        }
         let target = TargetSample {
             finished: self.finished,
             is_lag: evidence.is_lag(),

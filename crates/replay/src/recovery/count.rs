@@ -7,6 +7,7 @@ use redrive_dead_letter::cause::Cause;
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 
+use super::attempt_memory::UnmarkedMessages;
 use crate::keys::{KeyRecords, KeyState, ReplayContent};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier};
 use crate::selection::schedule::{GiveUpReason, MessageSchedule, is_undated};
@@ -37,6 +38,8 @@ pub struct DeadLetterCensus {
     pub rejected: u64,
     /// The messages without a time of failure, in the order of the queue.
     pub undated: Vec<Fingerprint>,
+    /// The messages that have no headers of a replay.
+    pub unmarked: UnmarkedMessages,
 }
 
 impl DeadLetterCensus {
@@ -59,7 +62,11 @@ impl DeadLetterCensus {
             _ => self.copies += 1,
         }
         let schedule = classifier.schedule(&message, now);
-        match schedule.and_then(|schedule| apply_history(schedule, &message, traffic)) {
+        let schedule = schedule.and_then(|schedule| apply_history(schedule, &message, traffic));
+        if let Some(scheduler) = classifier.scheduler(now) {
+            self.unmarked.add(&message, schedule == Ok(MessageSchedule::Due), scheduler);
+        }
+        match schedule {
             Ok(MessageSchedule::Due | MessageSchedule::Quarantine) => {
                 match classifier.classify(message, RunFence::at(0, now)) {
                     MessageDecision::Leave(KeptReason::Unmovable) => self.give_up(GiveUpReason::Unmovable),

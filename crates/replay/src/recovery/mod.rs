@@ -5,6 +5,7 @@
 //! takes longer while half of all calls fail, or the work queue has a backlog.
 
 pub mod adaptive;
+pub mod attempt_memory;
 pub mod count;
 mod health;
 pub mod retry_breaker;

@@ -5,26 +5,26 @@ mod released_queue;
 mod sqs;
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use redrive_dead_letter::broker_rules::{is_faithful_copy, record_key};
+use redrive_dead_letter::broker_rules::is_faithful_copy;
 use redrive_dead_letter::cause::Cause;
+use redrive_dead_letter::envelope;
 use redrive_dead_letter::failure::{Failure, FailureContext};
-use redrive_dead_letter::framework::{FrameworkTable, php};
+use redrive_dead_letter::framework::FrameworkTable;
 use redrive_dead_letter::message::header_types::read_integer;
-use redrive_dead_letter::message::{HeaderValue, Message, death};
+use redrive_dead_letter::message::{Message, death};
 use redrive_dead_letter::pipeline_queues::PipelineQueues;
 use redrive_dead_letter::rewrite::header;
 use redrive_dead_letter::time::{to_epoch_millis, to_epoch_seconds};
-use redrive_dead_letter::{envelope, framework};
 
 pub use self::causes::ReturnCauses;
 pub use self::released_queue::ReleasedQueue;
 pub use self::sqs::SentMessage;
 use self::sqs::SentMessages;
 use crate::count::Count;
+use crate::return_key::ReturnKey;
 use crate::selection::classifier::was_moved_by;
 use crate::selection::end_offsets::EndOffsets;
 use crate::settings::RunFence;
@@ -36,38 +36,6 @@ const MAX_SAMPLED: usize = 8_000;
 
 /// The maximum number of moved messages whose earlier cause is remembered. It covers the largest stored plan.
 const MAX_ORIGINS: usize = 100_000;
-
-/// A hash of the parts of a dead letter that are the same after each failure. It is valid only within one process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct ReturnKey(pub u64);
-
-impl ReturnKey {
-    pub fn of(message: &Message) -> Self {
-        Self::identify(message).0
-    }
-
-    /// The key, and whether it is the hash of an id.
-    fn identify(message: &Message) -> (Self, bool) {
-        let hasher = BuildHasherDefault::<DefaultHasher>::new();
-        let content = envelope::open(message);
-        let properties = content.as_ref().map_or(&message.properties, |content| &content.properties);
-        let body = content.as_ref().and_then(|content| content.body.as_ref()).unwrap_or(&message.body);
-        let by_framework = framework::values(message, |row| row.id).next();
-
-        let own_id = properties.message_id.as_deref().filter(|_| message.origin.id_survives_replay());
-        let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(own_id);
-        let id = id.filter(|id| !id.is_empty());
-        let hash = match id {
-            Some(id) => hasher.hash_one(id),
-            None => hasher.hash_one((
-                &properties.correlation_id,
-                record_key(message),
-                php::application_message(body).as_ref().unwrap_or(body),
-            )),
-        };
-        (Self(hash), id.is_some())
-    }
-}
 
 /// The latest messages that a worker has published, each with its time.
 #[derive(Debug, Default)]
@@ -441,6 +409,7 @@ fn was_replayed_since(message: &Message, fence: RunFence) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use redrive_dead_letter::message::HeaderValue;
     use redrive_dead_letter::time::from_epoch_millis;
 
     use super::*;

@@ -88,7 +88,8 @@ impl Run {
         depth: DepthCheck,
         now: Timestamp,
     ) {
-        let CheckedTarget { mut report, loses_failures, needs_progress, other_queues } = checked;
+        let CheckedTarget { mut report, loses_failures, drops_rejections, needs_progress, other_queues } =
+            checked;
         let mut in_target = before.moved;
         if self.is_joint() {
             self.check_joint_target(before.index, &report, now);
@@ -103,6 +104,7 @@ impl Run {
         let part = &mut parts[before.index];
         part.needs_progress = needs_progress;
         part.evidence.loses_failures = loses_failures;
+        part.evidence.set_drops_rejections(drops_rejections);
         part.evidence.elsewhere.record(&other_queues);
         // A message that has expired would look like a finished one.
         if let Some(bound) = report.observation.as_ref().and_then(|observation| observation.max_unfinished)

@@ -123,6 +123,8 @@ pub struct CheckedTarget {
     pub report: TargetReport,
     /// Whether a message that fails again may be dropped.
     pub loses_failures: bool,
+    /// Whether a rejected message is dropped, even if consumers are expected to publish their failures instead.
+    pub drops_rejections: bool,
     /// Whether its permits depend on the messages that consumers have tried.
     pub needs_progress: bool,
     /// The ready messages of the other queues for dead letters.

@@ -200,6 +200,8 @@ impl FinalWait {
         let findings = &mut part.state.findings;
         returned = returned.clone() + Count::Complete(findings.returned.saturating_sub(returned.at_least()));
         findings.returned = returned.at_least();
+        // A consumer can reject a message after it has published a copy.
+        let rejected = part.evidence.consumers().rejected().saturating_sub(returned.at_least());
         FinalCheck {
             moved: part.replayed(),
             sent: part.evidence.sent(),
@@ -208,6 +210,7 @@ impl FinalWait {
             unfinished,
             grade: part.evidence.grade(),
             has_undelivered: part.evidence.has_undelivered(),
+            rejected,
             waited: self.ended.map(|ended| ended.min(now).elapsed_since(self.began)),
             is_cut_short: is_cut_short && self.counts_returns(),
         }

@@ -51,6 +51,8 @@ pub struct FinalCheck {
     pub grade: EvidenceGrade,
     /// Whether messages have left the target without a delivery.
     pub has_undelivered: bool,
+    /// The messages that consumers have rejected while the target drops those. Live messages can be among them.
+    pub rejected: u64,
     /// `None` if the run has not waited for its consumers.
     pub waited: Option<Duration>,
     /// Whether the replay was ended on request while it waited.

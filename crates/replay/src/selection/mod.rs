@@ -14,6 +14,7 @@ mod notes;
 pub mod parsed;
 mod rollout_repeats;
 pub mod schedule;
+pub mod unmatched;
 mod unrecorded;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -263,9 +264,6 @@ impl CompiledSelection {
 
     /// Whether the next message of one read of the queue is selected.
     pub fn select_next(&mut self, parsed: &ParsedMessage<'_>, fence: RunFence) -> SelectionAnswer {
-        if let Some(id) = &parsed.message.properties.message_id {
-            self.notes.unseen_ids.remove(id);
-        }
         if !self.notes.unseen_causes.is_empty() && !self.failure_context().is_hidden(parsed.message) {
             self.note_cause(parsed);
         }
@@ -291,6 +289,9 @@ impl CompiledSelection {
     }
 
     fn add_notes(&mut self, message: &Message, answer: &SelectionAnswer) {
+        if let Some(id) = message.properties.message_id.as_ref().filter(|_| *answer == SelectionAnswer::Yes) {
+            self.notes.unseen_ids.remove(id);
+        }
         if *answer == SelectionAnswer::Unjudged(UnjudgedBy::Queue) {
             self.notes.with_ambiguous_writer += u64::from(has_ambiguous_writer(message, &self.frameworks));
         }
@@ -314,6 +315,17 @@ impl CompiledSelection {
     /// About the messages that [`Self::select_next`] has seen.
     pub fn warnings(&self, words: BrokerWords) -> Vec<Finding> {
         self.notes.warnings(words)
+    }
+
+    /// The names that no message of [`Self::select_next`] has had.
+    pub fn unmatched(&self) -> unmatched::UnmatchedNames {
+        let missing = self.fingerprints.iter().filter(|(_, left)| **left > 0);
+        unmatched::UnmatchedNames {
+            causes: self.notes.unseen_causes.clone(),
+            ids: self.notes.unseen_ids.clone(),
+            fingerprints: missing.map(|(fingerprint, _)| fingerprint.to_string()).collect(),
+            read_causes: self.notes.describe_causes(),
+        }
     }
 
     /// The answer for a message as if the selection listed its fingerprint.

@@ -10,7 +10,6 @@ use redrive_dead_letter::payload::Payload;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
-use redrive_topology::routes::notes::list_names;
 
 use crate::keys::LeftOutRecords;
 
@@ -26,7 +25,7 @@ pub(super) struct SelectionNotes {
     /// Paths that name a field of an envelope, each with the path to the payload's field of that name.
     shadowed_paths: BTreeMap<String, String>,
     has_read_payload: bool,
-    /// The listed ids that no message has had so far.
+    /// The listed ids that no selected message has had so far.
     pub(super) unseen_ids: BTreeSet<String>,
     /// The listed causes and variants that no message has had so far.
     pub(super) unseen_causes: BTreeSet<String>,
@@ -52,7 +51,7 @@ impl SelectionNotes {
     }
 
     /// The largest first.
-    fn describe_causes(&self) -> String {
+    pub(super) fn describe_causes(&self) -> String {
         let mut causes = Vec::from_iter(&self.other_causes);
         causes.sort_by_key(|(_, (_, count))| Reverse(*count));
         let listed = causes.iter().take(MAX_LISTED_CAUSES);
@@ -84,25 +83,6 @@ impl SelectionNotes {
         let BrokerWords { message, messages, work_queue, .. } = words;
         let mut warnings = Vec::new();
         let mut warn = |code, message: String| warnings.push(Finding::warning(code, message));
-        if !self.unseen_ids.is_empty() {
-            let ids = list_names(&self.unseen_ids);
-            warn(
-                FindingCode::IdNotFound,
-                format!(
-                    "some ids match no {message} that was read: check their spelling, or see whether they were replayed or discarded already with `redrive inspect --message-id ID` ({ids})"
-                ),
-            );
-        }
-        if !self.unseen_causes.is_empty() {
-            let ids = list_names(&self.unseen_causes);
-            warn(
-                FindingCode::CauseNotFound,
-                format!(
-                    "some cause ids match no {message} that was read, or only {messages} that were already replayed or discarded ({ids}): {}",
-                    self.describe_causes()
-                ),
-            );
-        }
         if self.has_read_payload && !self.unseen_paths.is_empty() {
             let paths =
                 Vec::from_iter(self.unseen_paths.iter().map(|path| format!("{:?}", to_pointer(path))))

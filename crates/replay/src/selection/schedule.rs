@@ -1,6 +1,6 @@
-//! When recovery replays one message. That depends only on the message's headers, so it needs no other storage.
+//! When recovery replays one message. That depends on the message's headers, unless its consumer drops them.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +17,11 @@ use redrive_dead_letter::time::{from_epoch_millis, to_epoch_seconds};
 use super::attempts::{AttemptRule, MessageAttempts, NextAttempt};
 pub use super::attempts::{MessageSchedule, POISON_REPLAYS};
 use super::{Criteria, rollout_repeats};
+use crate::return_key::ReturnKey;
 pub use crate::settings::thresholds::MAX_AGE;
+
+/// The attempts of replayed messages, for those that return without their headers.
+pub type AttemptsByKey = HashMap<ReturnKey, MessageAttempts>;
 
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,6 +62,7 @@ pub struct RecoveryContext {
     pub after_rollout: Option<Timestamp>,
     /// The undated messages that were in the DLQ before recovery watched it, if they are known. All others are new.
     pub old_undated: Option<Arc<HashSet<Fingerprint>>>,
+    pub remembered: Arc<AttemptsByKey>,
     /// When the queue's ledger began. Earlier records may have been replayed by other means. Without a time, recovery
     /// takes no record.
     pub ledger_start: Option<Timestamp>,
@@ -178,8 +183,17 @@ impl MessageScheduler<'_> {
         }
     }
 
+    fn remembered_attempts(&self, message: &Message) -> Option<MessageAttempts> {
+        let remembered = &self.context.remembered;
+        if remembered.is_empty() || has_replay_headers(message) {
+            return None;
+        }
+        remembered.get(&ReturnKey::of(message)).copied()
+    }
+
     pub fn next_attempt(&self, message: &Message) -> NextAttempt<'_> {
-        let past = attempts(message, self.failure_context());
+        let past =
+            self.remembered_attempts(message).unwrap_or_else(|| attempts(message, self.failure_context()));
         let retries = self.context.skippable_retries;
         let skipped = match past.replayed_at {
             _ if retries == 0 => None,
@@ -199,6 +213,10 @@ impl MessageScheduler<'_> {
 /// Whether nothing in a message shows when it has failed.
 pub(crate) fn is_undated(message: &Message, frameworks: &FrameworkTable) -> bool {
     recoveries(message) == 0 && frameworks.recorded_time(message).is_none()
+}
+
+pub(crate) fn has_replay_headers(message: &Message) -> bool {
+    message.properties.header(header::AT).is_some()
 }
 
 /// How often recovery has replayed a message.

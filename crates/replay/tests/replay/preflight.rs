@@ -290,7 +290,6 @@ fn findings_about_messages_include_their_counts() {
         colliding: 6,
         incompatible: [(("Celery", redrive_dead_letter::compatibility::Incompatibility::FailureNotKept), 13)]
             .into(),
-        amqp10: 14,
         expiring: 7,
         stale_replies: 8,
         ..SelectionCounts::default()
@@ -305,7 +304,6 @@ fn findings_about_messages_include_their_counts() {
         (FindingCode::CollidingIds, " (6 in all)"),
         (FindingCode::ExpirationKept, " (7 in all)"),
         (FindingCode::Incompatible, "(--allow-incompatible) (13 in all)"),
-        (FindingCode::Amqp10Messages, " (14 in all)"),
         (FindingCode::OtherQueues, " (9 in all)"),
         (FindingCode::UnknownAge, " (11 in all)"),
         (FindingCode::UnknownReason, " (12 in all)"),
@@ -335,15 +333,6 @@ fn headers_that_nearly_fill_a_frame_are_reported() {
 }
 
 #[test]
-fn causes_that_select_nothing_are_reported() {
-    for (selects_causes, matching, is_reported) in [(true, 0, true), (true, 1, false), (false, 0, false)] {
-        let summary = SelectionCounts { examined: 1, selects_causes, matching, ..SelectionCounts::default() };
-        let found = findings_of(&facts(), &[], asked(), &guard(), Some(&summary));
-        assert_eq!(found.iter().any(|finding| finding.code == FindingCode::NoSuchCause), is_reported);
-    }
-}
-
-#[test]
 fn plan_with_flags_names_no_field() {
     let asked = RequestedRun { keep_expiration: true, scan_limit: 10, ..asked() };
     let guard = RunGuard { pause_above_target_depth: Some(1), ..guard() };
@@ -352,7 +341,6 @@ fn plan_with_flags_names_no_field() {
         examined: 10,
         over_limit: 1,
         expiring: 1,
-        missing_fingerprints: 1,
         left: left.into_iter().map(|reason| (reason, 1)).collect(),
         incompatible: [(("Celery", Incompatibility::Signed), 1)].into(),
         unjudged: UnjudgedMessages { without_time: 1, failed: 1, ..UnjudgedMessages::default() },
@@ -375,7 +363,7 @@ fn plan_with_flags_names_no_field() {
         };
         let of_objects = object_findings(&facts, &[], Vec::new(), asked, &guard, names);
         let findings = with_message_findings(of_objects, read, asked, Some(&counts), names);
-        assert!(findings.len() > 9, "{findings:?}");
+        assert!(findings.len() > 8, "{findings:?}");
         findings.iter().for_each(|finding| assert_names_no_field(&finding.message));
     }
 }

@@ -1,14 +1,11 @@
-//! The pace and the deadline that commands and the console derive for the settings that the user has left out.
+//! The pace and the deadline that follow from the rate, for the settings that the user has left out.
 //!
-//! They write it into the spec. The defaults of a manifest can't follow the rate, because approvals and the admission
-//! policies depend on them.
+//! `admission/replay-after-approval.yaml` has the same formulas for the batch and the window.
 
-use redrive_replay::plan::duration;
-
-use super::DlqReplaySpec;
 use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::{DEFAULT_BATCH, DEFAULT_RATE, DEFAULT_WINDOW, MAX_RATE};
-use crate::{Duration, ReplayOperation, ReplayPolicy};
+use super::{DlqReplay, DlqReplaySpec, ReplayPlan};
+use crate::{Duration, Pace, ReplayOperation};
 
 /// Each batch waits for a check of the queues, and each window for its confirms.
 const BATCHES_PER_SECOND: i32 = 10;
@@ -17,10 +14,36 @@ const MAX_DERIVED_BATCH: i32 = 2_000;
 /// Limits the memory, and the duplicates after a crash.
 const MAX_DERIVED_WINDOW: i32 = 1_000;
 
-/// Whole hours, with as much time for pauses as for the messages.
-pub fn sufficient_deadline(expected: std::time::Duration) -> Duration {
-    let hours = expected.as_secs().saturating_mul(2).div_ceil(3_600).max(1);
-    Duration::from_secs(hours.cast_signed().saturating_mul(3_600))
+impl ReplayPlan {
+    /// Whole hours, with as much time for pauses as for the messages.
+    pub fn sufficient_deadline(&self) -> Duration {
+        let expected = self.expected_duration.unwrap_or_default().to_std();
+        let hours = expected.as_secs().saturating_mul(2).div_ceil(3_600).cast_signed();
+        Duration::from_secs(hours.saturating_mul(3_600)).max(DEFAULT_DEADLINE)
+    }
+}
+
+impl DlqReplay {
+    /// How long the replay may take from its first message.
+    pub fn deadline(&self) -> Duration {
+        self.spec.deadline.or_else(|| Some(self.plan()?.sufficient_deadline())).unwrap_or(DEFAULT_DEADLINE)
+    }
+}
+
+impl Pace {
+    /// With a pause, the batch is a part of the rate.
+    pub(super) fn batch_or_default(&self) -> i32 {
+        let largest = if self.pause_between_batches.is_some() { DEFAULT_BATCH } else { MAX_DERIVED_BATCH };
+        self.batch.unwrap_or(self.messages_per_batch().clamp(DEFAULT_BATCH, largest))
+    }
+
+    pub(super) fn window_or_default(&self) -> i32 {
+        self.window.unwrap_or(self.messages_per_batch().clamp(DEFAULT_WINDOW, MAX_DERIVED_WINDOW))
+    }
+
+    fn messages_per_batch(&self) -> i32 {
+        self.messages_per_second.unwrap_or_default() / BATCHES_PER_SECOND
+    }
 }
 
 impl DlqReplaySpec {
@@ -36,40 +59,6 @@ impl DlqReplaySpec {
             self.pace.get_or_insert_default().messages_per_second.get_or_insert(rate);
         }
     }
-
-    /// Gives a replay of at most `available` messages the time that it needs. Only for a user who confirms the plan:
-    /// scripts and manifests may rely on the default deadline.
-    pub fn derive_deadline(&mut self, available: u64, policy: &ReplayPolicy) {
-        let select = self.select.clone().unwrap_or_default();
-        let listed = (!select.fingerprints.is_empty()).then_some(select.fingerprints.len() as u64);
-        let limits = [select.limit.map(i64::unsigned_abs), listed, Some(self.scan_limit().unsigned_abs())];
-        let messages = limits.into_iter().flatten().fold(available, u64::min);
-        let mut paced = self.within_max_rate(policy);
-        paced.derive_discard_rate(Some(policy.resolved().max_rate));
-        if let Ok(pace) = paced.to_pace(policy) {
-            self.extend_deadline(duration::expected(messages, &pace));
-        }
-    }
-
-    /// Replaces a default deadline that is too short for a run of this length.
-    pub fn extend_deadline(&mut self, expected: std::time::Duration) {
-        let deadline = sufficient_deadline(expected);
-        if deadline > DEFAULT_DEADLINE {
-            self.deadline.get_or_insert(deadline);
-        }
-    }
-
-    /// Raises batch and window if their defaults would limit the rate. With a pause, the batch is a part of the rate.
-    pub fn derive_batch_and_window(&mut self) {
-        let Some(pace) = &mut self.pace else { return };
-        let messages = pace.messages_per_second.unwrap_or_default() / BATCHES_PER_SECOND;
-        if messages > DEFAULT_BATCH && pace.pause_between_batches.is_none() {
-            pace.batch.get_or_insert(messages.min(MAX_DERIVED_BATCH));
-        }
-        if messages > DEFAULT_WINDOW {
-            pace.window.get_or_insert(messages.min(MAX_DERIVED_WINDOW));
-        }
-    }
 }
 
 #[cfg(test)]
@@ -78,41 +67,42 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::ReplayTo;
+    use crate::{ReplayPolicy, ReplayTo};
 
     #[rstest]
-    #[case::small(json!({}), 18_000, None)]
-    #[case::large(json!({}), 100_000, Some("6h"))]
-    #[case::limited(json!({"select": {"limit": 10}}), 100_000, None)]
-    #[case::above_the_maximum_rate(json!({"pace": {"messagesPerSecond": 5000}}), 360_000, Some("2h"))]
-    #[case::discard(json!({"to": {"discard": {}}}), 100_000, None)]
-    #[case::set_by_the_user(json!({"deadline": "10m"}), 100_000, Some("10m"))]
-    fn deadline_is_derived_only_if_the_default_is_too_short(
-        #[case] mut spec: Value,
-        #[case] available: u64,
-        #[case] wanted: Option<&str>,
+    #[case::small("30m", Value::Null, "1h")]
+    #[case::large("10000s", Value::Null, "6h")]
+    #[case::set_by_the_user("10000s", json!("10m"), "10m")]
+    fn deadline_follows_the_plan_unless_the_spec_sets_it(
+        #[case] expected: &str,
+        #[case] deadline: Value,
+        #[case] wanted: &str,
     ) {
-        spec["pipelineRef"] = json!({"name": "orders"});
-        spec["justification"] = json!("fixed");
-        let mut spec: DlqReplaySpec = serde_json::from_value(spec).unwrap();
-        spec.derive_deadline(available, &ReplayPolicy::default());
-        assert_eq!(spec.deadline, wanted.map(|text| text.parse().unwrap()));
+        let plan = json!({
+            "hash": "h", "made": "2026-11-29T22:00:00Z", "inSource": 1, "matching": 1, "routeCount": 1,
+            "collidingIds": 0, "expectedDuration": expected,
+        });
+        let spec = json!({"pipelineRef": {"name": "orders"}, "justification": "fixed", "deadline": deadline});
+        let replay: DlqReplay =
+            serde_json::from_value(json!({"metadata": {}, "spec": spec, "status": {"plan": plan}})).unwrap();
+        assert_eq!(replay.deadline(), wanted.parse().unwrap());
     }
 
     #[rstest]
-    #[case::slow(json!({"messagesPerSecond": 500}), None, None)]
-    #[case::medium(json!({"messagesPerSecond": 2000}), Some(200), None)]
-    #[case::fastest(json!({"messagesPerSecond": 100_000}), Some(2000), Some(1000))]
-    #[case::set_by_the_user(json!({"messagesPerSecond": 9000, "batch": 5, "window": 1}), Some(5), Some(1))]
-    #[case::with_a_pause(json!({"messagesPerSecond": 9000, "pauseBetweenBatches": "1s"}), None, Some(900))]
-    fn batch_and_window_follow_the_rate(
+    #[case::slow(json!({"messagesPerSecond": 500}), 50, 500)]
+    #[case::medium(json!({"messagesPerSecond": 2000}), 200, 500)]
+    #[case::fastest(json!({"messagesPerSecond": 100_000}), 2000, 1000)]
+    #[case::set_by_the_user(json!({"messagesPerSecond": 9000, "batch": 5, "window": 1}), 5, 1)]
+    #[case::with_a_pause(json!({"messagesPerSecond": 9000, "pauseBetweenBatches": "1s"}), 50, 900)]
+    fn batch_and_window_follow_the_requested_rate(
         #[case] pace: Value,
-        #[case] batch: Option<i32>,
-        #[case] window: Option<i32>,
+        #[case] batch: u32,
+        #[case] window: u32,
     ) {
-        let mut spec = DlqReplaySpec { pace: serde_json::from_value(pace).ok(), ..DlqReplaySpec::default() };
-        spec.derive_batch_and_window();
-        assert_eq!(spec.pace.map(|pace| (pace.batch, pace.window)), Some((batch, window)));
+        let spec = DlqReplaySpec { pace: serde_json::from_value(pace).ok(), ..DlqReplaySpec::default() };
+        let policy = ReplayPolicy::default();
+        let pace = spec.within_max_rate(&policy).to_pace(&policy).unwrap();
+        assert_eq!((pace.batch, pace.window), (batch, window));
     }
 
     #[rstest]

@@ -11,6 +11,11 @@ impl DlqReplaySpec {
         let most = policy.resolved().max_rate;
         let mut spec = self.clone();
         if let Some(pace) = &mut spec.pace {
+            // Admission policies compare these values, and know only the requested rate.
+            if pace.messages_per_second > Some(most) {
+                pace.batch = Some(pace.batch_or_default());
+                pace.window = Some(pace.window_or_default());
+            }
             pace.messages_per_second = pace.messages_per_second.map(|rate| rate.min(most));
             let rate = pace.messages_per_second.unwrap_or(most);
             pace.ramp.iter_mut().for_each(|ramp| ramp.from = ramp.from.min(rate));

@@ -16,22 +16,23 @@ mod plan;
 mod policy_needs;
 mod release;
 mod run;
+mod selected_names;
 mod stage;
 mod status;
 mod stayed;
 mod stored_facts;
 mod stored_finding;
+mod success;
 
 pub use accepted_loss::AcceptedLoss;
 pub use account::{MAX_ACCOUNT_FIELD, OidcAccount};
 pub use cause_result::CauseResult;
-pub use derived_pace::sufficient_deadline;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 use kube::CustomResource;
 pub use plan::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
 pub use release::AfterRelease;
 pub use run::numbers::MAX_RATE;
-pub use run::{DEFAULT_DEADLINE, InvalidRun, RunName};
+pub use run::{InvalidRun, RunName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use stage::StageFields;
@@ -190,7 +191,8 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan_expires_after: Option<Duration>,
 
-    /// The maximum duration, counted from the first message. Default 1h.
+    /// The maximum duration, counted from the first message. Default: twice the expected duration of the plan, rounded
+    /// up to whole hours.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Duration>,
 

@@ -1,6 +1,7 @@
 //! What a replay does with outdated records, and the requests that follow a plan with such records.
 
 use redrive_replay::keys::OutdatedSelector;
+use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 
 use super::{DlqReplay, DlqReplaySpec, ReplayTo};
@@ -10,6 +11,13 @@ impl DlqReplay {
     /// Whether selected records stay until a user decides on them.
     pub fn holds_outdated_records(&self) -> bool {
         self.finding(FindingCode::OutdatedHeld).is_some()
+    }
+
+    /// Whether its plan would be refused even with a decision on outdated records.
+    pub fn has_other_error(&self) -> bool {
+        let mut findings = self.plan().into_iter().flat_map(|plan| &plan.findings);
+        findings
+            .any(|finding| finding.severity == Severity::Error && finding.code != FindingCode::OutdatedHeld)
     }
 
     /// Whether a replay has left out outdated records, because only the last record of a key counts.

@@ -37,8 +37,8 @@ const DEFAULT_SCAN: i64 = 1_000_000;
 /// The default of `maxReplaysPerMessage`.
 const DEFAULT_REPLAYS: i32 = 3;
 
-/// The default of `deadline`, counted from the first message.
-pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
+/// The default of `deadline`, unless the plan needs longer.
+pub(super) const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
 
 /// The resource that a run belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -221,6 +221,8 @@ impl DlqReplaySpec {
             wakes_consumers: false,
             recovery: Default::default(),
             withheld: Default::default(),
+            moved_before: Default::default(),
+            has_own_deadline: self.deadline.is_some(),
             planned: Default::default(),
             requires_work_queue: false,
             guard,
@@ -297,7 +299,7 @@ impl DlqReplaySpec {
         Some(IdempotencyHeader { header: header.clone(), generate: idempotency.generate })
     }
 
-    /// How long the replay may take from its first message.
+    /// The deadline before a plan has extended it.
     #[must_use]
     pub fn time_limit(&self) -> std::time::Duration {
         self.deadline.unwrap_or(DEFAULT_DEADLINE).to_std()

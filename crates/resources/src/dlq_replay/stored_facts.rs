@@ -34,6 +34,10 @@ pub struct StoredFacts {
     /// On Kafka: whether the target is compacted, so that the replay moves only records that are not outdated.
     #[serde(default, rename = "compactedTarget", skip_serializing_if = "is_false")]
     pub allows_compaction: bool,
+    /// The first 64 causes, ids and fingerprints of the selection that have matched no message.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 255)), extend("x-kubernetes-list-type" = "atomic"))]
+    pub unmatched: Vec<String>,
 }
 
 /// How the routes differ from those of queues that all send their failures to the dead-letter queue.

@@ -25,6 +25,7 @@ const MAX_BYTES: usize = 1 << 20;
 const MAX_JUSTIFICATION_BYTES: usize = 4_096;
 const MAX_MESSAGE_BYTES: usize = 1_024;
 const MAX_USER_BYTES: usize = 320;
+const MAX_NAMES_BYTES: usize = 512;
 
 /// The finished replays of the pipeline that has the same name.
 #[derive(CustomResource, Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -107,6 +108,11 @@ pub struct FinishedReplay {
     /// The messages that it replayed, set aside, quarantined or deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moved: Option<i64>,
+    /// The first causes, ids and fingerprints of those messages. A later replay can name them without an error.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = MAX_NAMES_BYTES / 4), inner(length(max = MAX_NAMES_BYTES)))]
+    #[schemars(extend("x-kubernetes-list-type" = "atomic"))]
+    pub moved_names: Vec<String>,
     /// Further messages that left the queue while a worker was killed or had lost its connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uncounted: Option<i64>,
@@ -131,6 +137,7 @@ impl FinishedReplay {
             // Further lines quote an invalid expression.
             message: fit(summary.message.lines().next().unwrap_or_default(), MAX_MESSAGE_BYTES),
             moved: Some(summary.replayed + summary.quarantined.unwrap_or_default()),
+            moved_names: fit_names(replay.moved_names()),
             uncounted: summary.uncounted,
             stayed: summary.stayed,
             failed_again: summary.returned,
@@ -164,6 +171,7 @@ impl FinishedReplay {
             message: "the replay has started, and its end is not recorded".to_owned(),
             selected: replay.plan().map(|plan| plan.matching),
             moved: None,
+            moved_names: Vec::new(),
             uncounted: None,
             stayed: None,
             failed_again: None,
@@ -229,6 +237,15 @@ impl ReplayHistorySpec {
 fn stored_size(value: &Value) -> usize {
     let text = value.to_string();
     text.len() + 5 * text.matches(['<', '>', '&']).count()
+}
+
+fn fit_names(names: Vec<String>) -> Vec<String> {
+    let mut bytes = 0;
+    let fits = |name: &String| {
+        bytes += stored_size(&json!(name)) + 1;
+        bytes <= MAX_NAMES_BYTES
+    };
+    names.into_iter().filter(|name| !name.is_empty()).take_while(fits).collect()
 }
 
 /// The longest start of a text that takes at most this many bytes in etcd.

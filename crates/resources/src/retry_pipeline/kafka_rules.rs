@@ -42,12 +42,12 @@ const RECOVERY_FIELDS: [(&str, &[&str]); 2] = [
 
 const MAX_TOPIC_NAME: usize = 249;
 
-/// The fields that no other broker has, each below its parent.
-const KAFKA_FIELDS: [(&str, &str); 4] = [
-    ("replayPolicy", "messagesAre"),
-    ("frameworkHeaders", "partition"),
-    ("frameworkHeaders", "offset"),
-    ("recovery.select", "outdated"),
+/// The fields that only some brokers have: the parent, the field, and the members of `spec.broker` that allow it.
+const RESTRICTED_FIELDS: [(&str, &str, &[&str]); 4] = [
+    ("replayPolicy", "messagesAre", &["kafka", "sqs"]),
+    ("frameworkHeaders", "partition", &["kafka"]),
+    ("frameworkHeaders", "offset", &["kafka"]),
+    ("recovery.select", "outdated", &["kafka"]),
 ];
 const INVALID_TOPIC: &str = "is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don't start with two underscores";
 const LONG_LEDGER: &str =
@@ -57,14 +57,16 @@ const TOPIC_TWICE: &str = "the work topic, dead-letter topic, replayTopic, ledge
 /// Adds the rules to the schema of a spec.
 pub(super) fn add_rules(spec: &mut Schema) {
     RULES.add_to(spec, topic_rules());
-    for (parent, field) in KAFKA_FIELDS {
-        let rule = format!("has(self.broker.kafka) || !({})", has(&format!("{parent}.{field}")));
-        schema::push_rules(spec, &[(&rule, &describe_kafka_field(parent, field))]);
+    for (parent, field, brokers) in RESTRICTED_FIELDS {
+        let allowed = Vec::from_iter(brokers.iter().map(|broker| format!("has(self.broker.{broker})")));
+        let rule = format!("{} || !({})", allowed.join(" || "), has(&format!("{parent}.{field}")));
+        schema::push_rules(spec, &[(&rule, &describe_restricted_field(parent, field, brokers))]);
     }
 }
 
-fn describe_kafka_field(parent: &str, field: &str) -> String {
-    format!("{parent}.{field} applies only to Kafka: leave it out")
+fn describe_restricted_field(parent: &str, field: &str, brokers: &[&str]) -> String {
+    let products = if brokers.contains(&"sqs") { "Kafka and SQS" } else { "Kafka" };
+    format!("{parent}.{field} applies only to {products}: leave it out")
 }
 
 fn topic_rules() -> Vec<(String, String)> {
@@ -102,12 +104,15 @@ fn is_topic_name(name: &str) -> bool {
 impl RetryPipelineSpec {
     pub(super) fn kafka_violations(&self, written: &Value) -> Vec<Problem> {
         let Some(kafka) = self.broker.kafka() else {
-            let is_written = |(parent, field): &(&str, &str)| {
+            let is_refused = |(parent, field, brokers): &(&str, &str, &[&str])| {
                 parent.split('.').fold(written, |value, name| &value[name])[field].is_string()
+                    && brokers.iter().all(|broker| written["broker"][broker].is_null())
             };
-            let fields = KAFKA_FIELDS.into_iter().filter(is_written);
+            let fields = RESTRICTED_FIELDS.into_iter().filter(is_refused);
             return fields
-                .map(|(parent, field)| problem(parent, &describe_kafka_field(parent, field)))
+                .map(|(parent, field, brokers)| {
+                    problem(parent, &describe_restricted_field(parent, field, brokers))
+                })
                 .collect();
         };
         let mut problems = RULES.violations(self, written);

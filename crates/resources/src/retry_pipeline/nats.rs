@@ -5,7 +5,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use super::super::is_false;
 use super::{RetryPipelineSpec, SecretRef, SourceQueue};
 
 /// An existing consumer of a JetStream stream.
@@ -25,9 +24,10 @@ pub struct NatsBroker {
     pub consumer: String,
 
     /// Keep a copy of the last hour of the stream's messages, because interest and work queue streams delete a terminated
-    /// message immediately. The stream must republish its messages for this. Default false.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub keep_terminated: bool,
+    /// message immediately. The stream must republish its messages for this. On such a stream, the pipeline is not Ready
+    /// without this field: write false if the consumer never terminates a message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_terminated: Option<bool>,
 
     /// A subject of the stream that only this consumer receives, and to which replays publish. Default: the original
     /// subject of each message.

@@ -72,9 +72,9 @@ pub struct ReplayPolicy {
     #[schemars(length(max = 7), extend("x-kubernetes-list-type" = "set"))]
     pub allowed_targets: Option<Vec<TargetKind>>,
 
-    /// Only on Kafka. States: only the last record of a key counts, so replays and recovery leave out outdated records.
-    /// Events: every record counts, so they move all. Default: records that are or may be outdated stay, and the replay
-    /// reports them.
+    /// Only on Kafka and SQS. States: only the last record of a key counts, so replays and recovery leave out outdated
+    /// records. Events: every record counts, so they move all. Default: records that are or may be outdated stay, and the
+    /// replay reports them. The groups of a FIFO queue move only with Events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub messages_are: Option<MessageMeaning>,
 

@@ -45,7 +45,7 @@ impl RetryPipeline {
         use PipelineReason::{
             ArgumentMismatch, Blocked, ConsumerNotFound, DeadLettersStuck, DriftFound, Migrating,
             NotSupportedYet, PluginMissing, PolicyConflict, PolicyShadowed, QueueNotEmpty, QueueNotFound,
-            TopicNotFound,
+            TerminatedMessagesLost, TopicNotFound,
         };
         // An error of the broker can have the same reason as a result of the comparison.
         let is_compared = self.status.as_ref().is_some_and(|status| status.broker_address_hash.is_some());
@@ -54,8 +54,15 @@ impl RetryPipeline {
             // A refused edit to an External DLQ is not compared with the claims of other pipelines.
             Some(NotSupportedYet) => is_compared && self.has_recorded_queues(),
             Some(
-                ArgumentMismatch | Blocked | ConsumerNotFound | PluginMissing | PolicyConflict
-                | PolicyShadowed | QueueNotFound | TopicNotFound,
+                ArgumentMismatch
+                | Blocked
+                | ConsumerNotFound
+                | PluginMissing
+                | PolicyConflict
+                | PolicyShadowed
+                | QueueNotFound
+                | TerminatedMessagesLost
+                | TopicNotFound,
             ) => is_compared && self.has_own_queues(),
             _ => false,
         }
@@ -121,6 +128,7 @@ mod tests {
     #[case(KAFKA, "TopicNotFound")]
     #[case(SQS, "QueueNotFound")]
     #[case(NATS, "ConsumerNotFound")]
+    #[case(NATS, "TerminatedMessagesLost")]
     fn pipeline_with_access_to_its_queues_is_usable(#[case] manifest: &str, #[case] reason: &str) {
         let pipeline = not_ready(manifest, reason, &json!({}));
         assert_eq!(pipeline.why_unusable(), None);

@@ -44,6 +44,7 @@ impl ReplayPlan {
 fn derive_facts(plan: &ReplayPlan) -> StoredFacts {
     let last_word = |message: &str| message.rsplit(' ').next().unwrap_or_default().to_owned();
     StoredFacts {
+        unmatched: Vec::new(),
         routes: read_routes(plan),
         originals: plan
             .finding(FindingCode::OriginalsKept)

@@ -82,7 +82,8 @@ impl LogReader<'_> {
             })
         });
         let ranges = Vec::from_iter(ranges);
-        let (mut pending, bytes) = (Vec::new(), AtomicU64::new(0));
+        let mut pending = Vec::new();
+        let bytes = AtomicU64::new(0);
         let mut add = |record: Record| {
             pending.extend(self.key_records.write().to_pending(topic, &record));
             count_bytes(&record, &bytes)

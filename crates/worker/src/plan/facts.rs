@@ -5,7 +5,9 @@ use redrive_replay::exits::TargetExit;
 use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::plan::PlannedReplay;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_resources::{StoredFacts, StoredOriginals, StoredRoutes};
+use redrive_replay::selection::unmatched::UnmatchedNames;
+use redrive_resources::conditions::cut;
+use redrive_resources::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, StoredFacts, StoredOriginals, StoredRoutes};
 use redrive_topology::finding::Severity;
 use redrive_topology::finding_code::FindingCode;
 
@@ -15,6 +17,7 @@ pub(super) fn collect_facts(
     planned: &PlannedReplay,
     checked: &PlanFacts,
     exits: Option<&[TargetExit]>,
+    unmatched: &UnmatchedNames,
 ) -> StoredFacts {
     let PlannedReplay { routes, findings, summary, .. } = planned;
     let has_note =
@@ -27,6 +30,7 @@ pub(super) fn collect_facts(
         originals: StoredOriginals::of(run).filter(|_| has_note(FindingCode::OriginalsKept)),
         subject: checked.subject.as_ref().map(Into::into),
         groups_digest: None,
+        unmatched: unmatched.names().take(MAX_PLAN_ITEMS).map(|name| cut(name, MAX_PLAN_VALUE)).collect(),
         allows_compaction: has_note(FindingCode::TargetCompacted),
     }
 }

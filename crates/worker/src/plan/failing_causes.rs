@@ -46,7 +46,7 @@ pub(super) fn check_failing_causes(
         describe_count(count.unsigned_abs(), run.limits.messages),
         words.messages
     );
-    (count > 0).then(|| Finding::warning(FindingCode::StillFailing, message))
+    (count > 0).then(|| Finding::info(FindingCode::StillFailing, message))
 }
 
 /// The counts of the causes include the messages beyond the limit.

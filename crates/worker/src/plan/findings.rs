@@ -8,12 +8,12 @@ use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::settings::{KeptReason, ReplayTarget};
-use redrive_resources::{ReplayPlan, StoredOriginals, sufficient_deadline};
+use redrive_resources::{ReplayOperation, ReplayPlan, StoredOriginals};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting;
 
-/// A finding for missed messages. The scan limit and other consumers have their own findings.
+/// A finding for the messages that the read has missed, or may have. The scan limit has its own finding.
 pub(super) fn check_coverage(
     coverage: &ReadCoverage,
     shown: &ReplayPlan,
@@ -21,7 +21,8 @@ pub(super) fn check_coverage(
 ) -> Option<Finding> {
     let is_unreported = |gap: &&CoverageGap| match gap {
         CoverageGap::Leased(LeaseGap::BehindGroup(_)) => !shown.has_unseen_messages(),
-        _ => matches!(gap, CoverageGap::Held(_) | CoverageGap::ExpiredOrTaken(_) | CoverageGap::Leased(_)),
+        CoverageGap::BeyondScanLimit(_) => false,
+        _ => true,
     };
     let message = Vec::from_iter(
         coverage.gaps().iter().filter(is_unreported).map(|gap| gap.describe(SettingNames::Flags, words)),
@@ -44,14 +45,14 @@ pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64, words: Brok
 /// Recovery needs no warning, because its next replay continues.
 pub(super) fn check_deadline(run: &RunSettings, shown: &ReplayPlan, words: BrokerWords) -> Option<Finding> {
     let expected = shown.expected_duration?.to_std();
-    (expected > run.limits.deadline && run.criteria.recovery.is_none()).then(|| {
+    (run.has_own_deadline && expected > run.limits.deadline && run.criteria.recovery.is_none()).then(|| {
         Finding::warning(
             FindingCode::DeadlineTooShort,
             format!(
                 "the deadline ends the replay before all {} have moved: set {} to {}, or raise the rate",
                 words.messages,
                 run.names.name(NamedSetting::DEADLINE),
-                sufficient_deadline(expected)
+                shown.sufficient_deadline()
             ),
         )
     })
@@ -138,7 +139,7 @@ pub(crate) fn check_planned_originals(
     ))
 }
 
-/// Without exchanges, only the dead letters themselves show that their queue is shared.
+/// Routes don't show the applications that publish their own dead letters, so only the messages show a shared queue.
 pub(super) fn check_assumed_origin(counter: &SelectionCounter, run: &RunSettings) -> Option<Finding> {
     let broker = counter.broker.capabilities();
     let counts = counter.counts();
@@ -147,8 +148,9 @@ pub(super) fn check_assumed_origin(counter: &SelectionCounter, run: &RunSettings
         || !criteria.message_ids.is_empty()
         || !criteria.fingerprints.is_empty()
         || !criteria.headers.is_empty()
+        || !criteria.routing_keys.is_empty()
         || criteria.expression.is_some();
-    let is_shared = !broker.has_exchanges && counts.left.contains_key(&KeptReason::OtherQueue);
+    let is_shared = counts.left.contains_key(&KeptReason::OtherQueue);
     let message = format!(
         "other {} share this dead-letter {}, and some {} don't record where they have failed: select yours by causes, \
          headers or an expression",
@@ -156,6 +158,30 @@ pub(super) fn check_assumed_origin(counter: &SelectionCounter, run: &RunSettings
     );
     (is_shared && counts.assumed_own > 0 && !selects_own)
         .then(|| Finding::error(FindingCode::QueueAssumed, message))
+}
+
+/// A FIFO queue deletes each handled message, so no read shows whether a group has continued after its dead letters.
+pub(super) fn check_ordered_groups(counter: &SelectionCounter, run: &RunSettings) -> Option<Finding> {
+    let is_undecided = ReplayOperation::of(run) == ReplayOperation::Replay && !run.outdated.takes_all();
+    let groups = Some(counter.groups.count_planned()).filter(|count| *count > 0 && is_undecided)?;
+    let include = match run.names {
+        SettingNames::Fields => {
+            "select.outdated: Include (--outdated include), or replayPolicy.messagesAre: Events"
+        }
+        SettingNames::Flags => "--outdated include",
+        SettingNames::Form(_) => "\"replay all\"",
+    };
+    let (by_group, discard) = match run.names {
+        SettingNames::Flags => (" (--message-group)", " (--to discard)"),
+        SettingNames::Fields | SettingNames::Form(_) => ("", ""),
+    };
+    let message = format!(
+        "the selected messages of {} stay, because consumers may have handled later messages of their group, whose data a \
+         replay could overwrite: if every message counts, use {include}. If only the last one counts, do that only for \
+         the groups that you have checked{by_group}, and discard the others{discard}",
+        formatting::counted(groups, "group")
+    );
+    Some(Finding::error(FindingCode::OutdatedHeld, message))
 }
 
 pub(super) fn estimated_depth_finding(words: BrokerWords) -> Finding {

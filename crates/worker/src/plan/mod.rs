@@ -40,7 +40,7 @@ use self::failing_causes::check_failing_causes;
 pub use self::findings::check_discard;
 use self::findings::{
     add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_deadline,
-    check_originals, estimated_depth_finding,
+    check_ordered_groups, check_originals, estimated_depth_finding,
 };
 pub use self::keys::needs_key_records;
 use self::keys::{add_key_findings, key_findings, revise_compacted_target, to_planned_keys};
@@ -180,13 +180,15 @@ pub async fn complete_plan(
         add_route_findings(findings, &counted.counter, &run.from);
         findings.extend(counted.counter.selection_findings());
     }
+    let unmatched = counted.as_ref().map(|counted| counted.counter.unmatched()).unwrap_or_default();
+    findings.splice(..0, unmatched.findings(&run.moved_before, planned.in_queue == 0, words));
     findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
     // A log that seeks reads only the named records, and those that arrive later.
     let to_read = queue.ready().unwrap_or(u64::MAX).min(planned.in_queue);
     findings.splice(..0, check_adaptive_reach(run, to_read, words));
     findings.extend(failing);
     findings.extend(queue.is_depth_estimated().then(|| estimated_depth_finding(words)));
-    let facts = collect_facts(run, &planned, check.facts(), found.exits.as_deref());
+    let facts = collect_facts(run, &planned, check.facts(), found.exits.as_deref(), &unmatched);
     planned.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     planned
         .findings
@@ -267,6 +269,7 @@ fn check_selection(counter: &SelectionCounter, run: &RunSettings, ready: Option<
     let mut findings = counter.findings(ready, &run.criteria, run.names);
     findings.extend(counter.check_settings(&run.target, run.edit.as_ref(), &run.rewriting));
     findings.extend(check_assumed_origin(counter, run));
+    findings.extend(check_ordered_groups(counter, run));
     findings.extend(counter.partial_discard_finding(run.limits.messages));
     findings
 }

@@ -45,6 +45,10 @@ impl WorkerPlan {
             self.run.limits.messages =
                 Some(self.run.limits.messages.map_or(planned, |limit| limit.min(planned)));
         }
+        if !self.run.has_own_deadline {
+            self.run.limits.deadline =
+                self.run.limits.deadline.max(self.shown.sufficient_deadline().to_std());
+        }
         let StoredFacts { routes, allows_compaction, .. } = self.shown.facts().into_owned();
         if allows_compaction && self.run.outdated.takes_all() {
             self.run.outdated = OutdatedSelector::Exclude;

@@ -106,6 +106,7 @@ mod tests {
             unfinished: 30,
             grade: EvidenceGrade::Proof,
             has_undelivered: false,
+            rejected: 0,
             waited: None,
             is_cut_short: false,
         };

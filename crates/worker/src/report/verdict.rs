@@ -11,6 +11,7 @@ use redrive_resources::ProgressOutcome;
 use redrive_resources::conditions::{ReplayReason, now};
 
 const CONTRADICTED: &str = "messages have failed after they counted as finished";
+const UNDELIVERED: &str = "more messages have left the target than the broker has counted deliveries, so moved ones may have been purged or dropped, or have expired";
 
 /// The check for failures at the end of a replay, with what the worker knows in addition.
 pub(crate) struct Verdict<'a> {
@@ -25,7 +26,11 @@ pub(crate) struct Verdict<'a> {
 impl Verdict<'_> {
     /// Whether every finished message that has failed was counted, as a return or as a suspected one.
     pub(super) fn has_seen_all_failures(&self) -> bool {
-        self.check.returned.gap().is_none() && self.exits.describe().is_none()
+        self.check.returned.gap().is_none() && self.exits.describe().is_none() && !self.has_losses()
+    }
+
+    fn has_losses(&self) -> bool {
+        self.check.rejected > 0 || self.check.has_undelivered
     }
 
     /// Why more messages than the counted ones may have failed again.
@@ -47,10 +52,11 @@ impl Verdict<'_> {
     /// queues.
     pub(crate) fn add_to(&self, reached: ProgressOutcome) -> ProgressOutcome {
         let FinalCheck { returned, unfinished, grade, waited, .. } = self.check;
-        let is_uncertain = self.exits.describe().is_some() || *unfinished > 0;
+        let is_uncertain = self.exits.describe().is_some() || self.has_losses() || *unfinished > 0;
         let waited = span(waited.unwrap_or_default());
         let ended = match (returned.at_least(), self.gap()) {
             (1.., _) => self.add_returned(reached, is_uncertain),
+            (0, _) if self.has_losses() => reached,
             (0, Some(why)) => reached.with(&format!("whether some failed again is unknown: {why}")),
             (0, None) if is_uncertain || *grade < EvidenceGrade::Proof => {
                 reached.with(&format!("no failure was seen within {waited}"))
@@ -59,7 +65,7 @@ impl Verdict<'_> {
         };
         let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown()];
         let ended = clauses.iter().flatten().fold(ended, |ended, clause| ended.with(clause));
-        with_exits(ProgressOutcome { finished: now(), ..ended }, self.exits)
+        with_exits(with_losses(ProgressOutcome { finished: now(), ..ended }, self.check), self.exits)
     }
 
     fn describe_finished(&self) -> Option<String> {
@@ -111,14 +117,26 @@ pub(crate) fn ended_before_count(reached: ProgressOutcome, causes: Option<String
     }
 }
 
-/// Such a replay is no success. A cancellation is no failure, but hides none, so this comes after all failures are added.
+/// Such a replay is no success. The message of a cancelled one keeps its failures.
 pub(crate) fn without_success(ended: ProgressOutcome, requested: ReplayReason) -> ProgressOutcome {
     let result = match (ended.result, requested) {
-        (ReplayReason::Completed, ReplayReason::Cancelled) => ReplayReason::Cancelled,
+        (_, ReplayReason::Cancelled) => ReplayReason::Cancelled,
         (ReplayReason::Completed, _) => ReplayReason::CompletedWithFailures,
         (result, _) => result,
     };
     ProgressOutcome { result, ..ended }
+}
+
+/// Adds the messages that the counters of the target show to be lost. They can be live messages too.
+pub(crate) fn with_losses(ended: ProgressOutcome, check: &FinalCheck) -> ProgressOutcome {
+    let rejected = (check.rejected > 0).then(|| {
+        format!(
+            "consumers have rejected {} messages, which the target drops: repair the consumers, and restore the originals",
+            check.rejected
+        )
+    });
+    let losses = rejected.as_deref().into_iter().chain(check.has_undelivered.then_some(UNDELIVERED));
+    losses.fold(ended, ProgressOutcome::with_failure)
 }
 
 /// Names the exits that moved messages may have taken unnoticed. An exit that has begun to drop them is a failure.
@@ -146,16 +164,16 @@ mod tests {
         ReplayReason::Cancelled,
         Some("5 TimeoutError"),
         UnverifiedExits::default(),
-        ReplayReason::CompletedWithFailures
+        ReplayReason::Cancelled
     )]
-    #[case::after_a_loss(ReplayReason::Cancelled, None, dropped(), ReplayReason::CompletedWithFailures)]
+    #[case::after_a_loss(ReplayReason::Cancelled, None, dropped(), ReplayReason::Cancelled)]
     #[case::stopped(
         ReplayReason::Stopped,
         None,
         UnverifiedExits::default(),
         ReplayReason::CompletedWithFailures
     )]
-    fn end_during_the_final_wait_is_no_success_and_hides_no_failure(
+    fn end_during_the_final_wait_is_no_success(
         #[case] requested: ReplayReason,
         #[case] causes: Option<&str>,
         #[case] exits: UnverifiedExits,
@@ -215,6 +233,7 @@ mod tests {
             unfinished: 0,
             grade: EvidenceGrade::Proof,
             has_undelivered: false,
+            rejected: 0,
             waited: Some(waited),
             is_cut_short: false,
         };

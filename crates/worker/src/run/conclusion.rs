@@ -9,12 +9,10 @@ use redrive_resources::ProgressOutcome;
 use super::{Worker, WorkerEnd};
 use crate::report::causes::to_cause_results;
 use crate::report::outcome::{at_end, outcome_of, with_counts, with_unreviewed_warning};
-use crate::report::verdict::{Verdict, ended_before_count, with_exits, without_success};
+use crate::report::verdict::{Verdict, ended_before_count, with_exits, with_losses, without_success};
 use crate::store::RequestedEnd;
 
 const MAX_LISTED_RECORDS: usize = 20;
-
-const UNDELIVERED: &str = "more messages have left the target than the broker has counted deliveries, so moved ones may have been purged or dropped, or have expired";
 
 impl Worker {
     pub(super) fn conclude(&self, part: &Part) -> WorkerEnd {
@@ -23,10 +21,7 @@ impl Worker {
         let state = part.state();
         let check = part.final_check();
         let has_moved = part.moved() > 0 || check.is_some();
-        let mut exits = if has_moved { self.record_exits() } else { Default::default() };
-        if check.is_some_and(|check| check.has_undelivered) {
-            exits.add(UNDELIVERED.to_owned());
-        }
+        let exits = if has_moved { self.record_exits() } else { Default::default() };
         let verdict = check.map(|check| Verdict {
             check,
             causes: self.task.returns.causes(),
@@ -38,7 +33,7 @@ impl Worker {
         let requested = self.supervision.requested_end();
         let mut outcome = self.to_outcome(reached, state, verdict.as_ref(), requested.clone());
         if check.is_none_or(|check| check.is_cut_short) || !reached.is_at_end() {
-            outcome = with_exits(outcome, &exits);
+            outcome = with_exits(check.into_iter().fold(outcome, with_losses), &exits);
         }
         if let Some(verdict) = &verdict {
             self.progress.conclude(|conclusion| {

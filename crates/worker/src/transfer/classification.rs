@@ -15,7 +15,7 @@ use redrive_dead_letter::rewrite::header;
 use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
 use redrive_replay::plan::messages::PlanPosition;
 use redrive_replay::policy::PartFacts;
-use redrive_replay::results::returns::ReturnKey;
+use redrive_replay::return_key::ReturnKey;
 use redrive_replay::selection::classifier::arrived_later;
 use redrive_replay::selection::message_groups::GroupKey;
 use redrive_replay::settings::{KeptReason, MessageDecision, RunFence};

@@ -221,9 +221,7 @@ impl StoryCollector {
         let mut report = std::mem::take(&mut self.report);
         let messages = words.messages;
         let gaps = self.gaps.describe(words).into_iter();
-        report
-            .not_searched
-            .extend(gaps.map(|gap| format!("among the {messages} that have left {searched_queue}, {gap}")));
+        report.not_searched.extend(gaps.map(|gap| format!("outside {searched_queue}, {gap}")));
         if evidence.has_moves_after_read() {
             report
                 .not_searched

@@ -17,6 +17,7 @@ use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
 use redrive_replay::selection::parsed::{ParsedMessage, ParsedValues};
+use redrive_replay::selection::unmatched::UnmatchedNames;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use redrive_replay::settings::RunFence;
 use redrive_replay::settings::setting_names::SettingNames;
@@ -205,15 +206,9 @@ impl TargetAssignment {
         for gap in coverage.gaps().iter().filter(|_| self.assigned < self.limit) {
             match *gap {
                 CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or(unread),
-                CoverageGap::Held(count) => unplanned.held = count,
                 CoverageGap::Sample { unread, .. } => unplanned.unread = unread,
-                CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
                 CoverageGap::Leased(LeaseGap::BehindGroup(_)) if self.covers_unseen() => {}
-                CoverageGap::OpenTransaction | CoverageGap::Uncollected(_) | CoverageGap::Leased(_) => {
-                    unplanned.other_gaps.push(*gap)
-                }
-                // The plan has a finding for other consumers.
-                CoverageGap::OtherConsumers | CoverageGap::HeldNotReported => {}
+                other => unplanned.other_gaps.push(other),
             }
         }
         UnplannedMessages {
@@ -221,7 +216,6 @@ impl TargetAssignment {
             blocked: self.groups.blocked,
             after_cut_off: self.groups.late,
             too_many: unplanned.too_many + self.assigned.min(self.limit).saturating_sub(self.capacity as u64),
-            missing_fingerprints: self.selection.missing_fingerprints(),
             ..unplanned
         }
     }
@@ -255,6 +249,10 @@ impl TargetAssignment {
 
     fn takes_groups(&self) -> bool {
         self.targets.values().any(|part| !part.counter.groups.is_empty())
+    }
+
+    pub(super) fn unmatched(&self) -> UnmatchedNames {
+        self.selection.unmatched()
     }
 
     pub(super) fn selection_findings(&self, words: BrokerWords) -> Vec<Finding> {

@@ -7,8 +7,10 @@
 mod archive;
 mod assignment;
 mod draft;
+pub(crate) mod earlier_files;
 pub(crate) mod files;
 pub(crate) mod ledger;
+mod moved_before;
 mod pipelines;
 mod plan;
 mod prepare;
@@ -27,9 +29,9 @@ use redrive_dead_letter::cause::row::CauseRow;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::settings::ReplayTarget;
-use redrive_resources::{DlqReplay, InvalidRun};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{DlqReplay, DlqReplaySpec, InvalidRun, ProgressOutcome, StoredFinding};
 use redrive_topology::finding::Severity;
-use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 use redrive_worker::plan::NewPlan;
 
@@ -73,6 +75,13 @@ impl From<BrokerError> for DirectReplayError {
 pub(crate) struct DirectReplay {
     pub(crate) name: String,
     pub(crate) parts: Vec<DirectReplayPart>,
+    /// The user's request, for all parts together.
+    spec: DlqReplaySpec,
+    /// The messages of all parts.
+    selected: i64,
+    /// The findings that concern no single part.
+    pub(crate) findings: Vec<StoredFinding>,
+    /// Whether the queue has messages, or may have.
     pub(crate) may_have_messages: bool,
     pub(crate) unplanned: UnplannedMessages,
     pub(crate) routes: QueueRoutes,
@@ -128,16 +137,14 @@ impl PlanRefusal {
 }
 
 impl DirectReplay {
-    /// Gives each part the time that its plan needs, unless the user has set a deadline. Scripts keep the default.
-    pub(crate) fn extend_deadlines(&mut self) {
-        for part in self.parts.iter_mut().filter(|part| part.replay.spec.deadline.is_none()) {
-            let Some(plan) = part.replay.status.as_mut().and_then(|status| status.plan.as_mut()) else {
-                continue;
-            };
-            plan.findings.retain(|finding| finding.code != FindingCode::DeadlineTooShort);
-            part.replay.spec.extend_deadline(plan.expected_duration.unwrap_or_default().to_std());
-            part.run.limits.deadline = part.replay.spec.time_limit();
-        }
+    /// The result of the whole replay, if its parts have reached `outcome`.
+    pub(crate) fn judge(&self, outcome: ProgressOutcome) -> ProgressOutcome {
+        self.spec.judge(outcome, self.selected, &self.findings)
+    }
+
+    /// The result of a replay without a part. The caller has shown the findings.
+    pub(crate) fn result_of_empty_plan(&self) -> ReplayReason {
+        self.judge(ProgressOutcome::new(ReplayReason::Completed, "")).result
     }
 
     pub(crate) fn capabilities(&self) -> Capabilities {

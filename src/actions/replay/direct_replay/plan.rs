@@ -34,6 +34,7 @@ use tokio_util::sync::CancellationToken;
 use super::assignment::{AssignedMessages, TargetAssignment};
 use super::draft::ArchiveDraft;
 use super::files::replay_name;
+use super::moved_before::find_moved;
 use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipelines, target};
 use crate::actions::access::missing::suggest_nearest;
 use crate::actions::access::readable_queue::ReadableQueue;
@@ -53,7 +54,6 @@ impl DirectReplay {
     ) -> Result<Self, DirectReplayError> {
         let spec = &mut Box::pin(target::resolve(spec.clone(), &*broker, names)).await?;
         spec.derive_discard_rate(None);
-        spec.derive_batch_and_window();
         let name = replay_name(&queue.name, clock::now());
         let reader = ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader };
         let readable = ReadableQueue { lock_policy: LockPolicy::Required, reader, ..queue.clone() };
@@ -80,6 +80,7 @@ impl DirectReplay {
                 made: plan_time(clock::now()),
                 selected_at: RunFence::at(0, clock::now()),
                 key_records: None,
+                is_seeking: named.is_some(),
             };
             planner.key_records = planner.read_key_records(&*open, &whole, stop).await?;
             let draft = archive_directory.map(ArchiveDraft::create);
@@ -132,6 +133,8 @@ struct PartPlanner {
     /// Ages count from this time, in each read.
     selected_at: RunFence,
     key_records: Option<SharedKeyRecords>,
+    /// Whether the read sees and counts only the records that the selection names.
+    is_seeking: bool,
 }
 
 impl PartPlanner {
@@ -154,6 +157,38 @@ impl PartPlanner {
         KeyRecordRead::of_run(whole, move |message| selection.role_of(message, fence)).run(open, stop).await
     }
 
+    /// Reads the queue, and assigns each selected message to its target.
+    async fn assign_messages(
+        self: &Arc<Self>,
+        open: &dyn DeadLetterQueue,
+        whole: RunSettings,
+        draft: Option<ArchiveDraft>,
+        stop: &CancellationToken,
+    ) -> Result<CoveredScan<TargetAssignment>, DirectReplayError> {
+        let dlq = &self.readable.name;
+        pipelines::refuse_managed_queue(&self.surroundings, dlq, self.broker.kind)?;
+        let scan_limit = whole.limits.scan;
+        let mut assignment = self.clone().start_assignment(whole, open.max_header_size())?;
+        assignment.draft = draft;
+        if !self.broker.has_leased_reads {
+            assignment.capacity = MAX_LOCAL_PLAN;
+        }
+        let mut scan =
+            scan_in_key_order(open, self.key_records.as_ref(), scan_limit, stop, assignment).await?;
+        let assignment = &mut scan.visitor;
+        if let Some(error) = assignment.error.take() {
+            return Err(error);
+        }
+        pipelines::refuse_external_queue(&self.surroundings, dlq, assignment)?;
+        if let Some(why) =
+            assignment.describe_split(self.names).or_else(|| self.describe_split_key(assignment))
+        {
+            return Err(DirectReplayError::Unprepared(why));
+        }
+        assignment.plan_unseen_messages();
+        Ok(scan)
+    }
+
     async fn plan(
         self: Arc<Self>,
         open: &dyn DeadLetterQueue,
@@ -162,31 +197,14 @@ impl PartPlanner {
         draft: Option<ArchiveDraft>,
         stop: &CancellationToken,
     ) -> Result<DirectReplay, DirectReplayError> {
-        let dlq = &self.readable.name;
-        pipelines::refuse_managed_queue(&self.surroundings, dlq, broker.capabilities().kind)?;
-        let scan_limit = whole.limits.scan;
-        let mut assignment = self.clone().start_assignment(whole, open.max_header_size())?;
-        assignment.draft = draft;
-        if !self.broker.has_leased_reads {
-            assignment.capacity = MAX_LOCAL_PLAN;
-        }
-        let CoveredScan { visitor: mut assignment, coverage, counts } =
-            scan_in_key_order(open, self.key_records.as_ref(), scan_limit, stop, assignment).await?;
-        if let Some(error) = assignment.error.take() {
-            return Err(error);
-        }
-        pipelines::refuse_external_queue(&self.surroundings, dlq, &assignment)?;
-        if let Some(why) =
-            assignment.describe_split(self.names).or_else(|| self.describe_split_key(&assignment))
-        {
-            return Err(DirectReplayError::Unprepared(why));
-        }
-        assignment.plan_unseen_messages();
+        let CoveredScan { visitor: assignment, coverage, counts } =
+            self.assign_messages(open, whole, draft, stop).await?;
         let counted = stop.run_until_cancelled(open.count_ready()).await.ok_or(ScanError::Cancelled)?;
         let in_queue = counted.map_err(ScanError::from)?.unwrap_or_default();
         let mut unplanned = assignment.unplanned(&coverage, in_queue.saturating_sub(counts.read));
         unplanned.may_lack_acl = self.surroundings.may_hide_queues;
         let of_selection = assignment.selection_findings(self.broker.words);
+        let unmatched = assignment.unmatched();
         let mut parts = Vec::new();
         for (target, mut messages) in assignment.targets {
             let count = messages.fingerprints.len() as u64;
@@ -204,15 +222,23 @@ impl PartPlanner {
         }
         // A part that waits for a consumer would delay the parts after it.
         parts.sort_by_key(|part| part.plan.shown.finding(FindingCode::TargetNoConsumers).is_some());
+        let may_have_messages = in_queue > 0 || open.is_depth_estimated() || self.is_seeking;
+        let broker_id = async { broker.id().await.ok().flatten() };
+        let moved = find_moved(&unmatched, self.spec.operation(), &self.readable, broker_id).await;
+        let mut findings = unmatched.findings(&moved, !may_have_messages, self.broker.words);
+        findings.extend(unplanned.findings(self.names, self.broker.words));
         match parts.first_mut().and_then(|part| part.replay.status.as_mut()?.plan.as_mut()) {
             Some(plan) => plan.add_findings(of_selection),
-            None => unplanned.of_selection.extend(of_selection.into_iter().map(|finding| finding.message)),
+            None => findings.extend(of_selection),
         }
         Ok(DirectReplay {
             name: self.name.clone(),
             listing: list_messages(&parts, assignment.first_messages),
+            spec: self.spec.clone(),
+            selected: parts.iter().map(|part| part.plan.shown.matching).sum(),
             parts,
-            may_have_messages: in_queue > 0 || open.is_depth_estimated(),
+            findings: findings.into_iter().map(Into::into).collect(),
+            may_have_messages,
             unplanned,
             routes: self.surroundings.attribution.queue_routes(),
             may_discard_retries: false,
@@ -354,8 +380,9 @@ impl PartPlanner {
         let counted = CountedSelection { counter: messages.counter, coverage: coverage.clone() };
         let plan = self.check_part(open, &run, lacks_exchange, counted, stop).await?;
         let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
-        // The warnings about unplanned messages cover all parts.
-        shown.findings.retain(|finding| finding.code != FindingCode::ReadIncomplete);
+        // The findings of the whole replay report the read.
+        let of_read = [FindingCode::ReadIncomplete, FindingCode::ScanLimit];
+        shown.findings.retain(|finding| of_read.iter().all(|code| finding.code != *code));
         shown.add_findings(work_queues);
         for finding in shown.findings.iter_mut().filter(|finding| finding.code == FindingCode::TargetMissing)
         {

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use redrive_brokers::interface::Broker;
 use redrive_resources::conditions::ReplayReason;
-use redrive_resources::{DlqReplay, ReplayOperation, ReplaySummary};
+use redrive_resources::{DlqReplay, ProgressOutcome, ReplayOperation, ReplaySummary};
 use redrive_worker::audit::{AuditFile, AuditSubject, AuditTrail, AuditedResource};
 use redrive_worker::store::ReplayStore;
 use redrive_worker::{JointPlan, JointRun, MAX_JOINT_PARTS, WorkerPlan, clock, work};
@@ -93,12 +93,17 @@ impl DirectReplay {
                         .on_moved_by_others((running.store.saved_progress().moved() - before).unsigned_abs());
                     summary
                 });
-                let summary = show_while(run, running.changes(), observer).await;
+                let mut summary = show_while(run, running.changes(), observer).await;
+                if parts.len() == 1 {
+                    let judged = self.judge(ProgressOutcome::new(summary.result, &summary.message));
+                    summary = ReplaySummary { result: judged.result, message: judged.message, ..summary };
+                }
                 results.push(summary.result);
                 observer.on_end(running.index, &running.store.replay(), summary);
             }
         }
-        results.into_iter().max_by_key(|result| severity(*result)).unwrap_or(ReplayReason::Completed)
+        let worst = results.into_iter().max_by_key(|result| severity(*result));
+        self.judge(ProgressOutcome::new(worst.unwrap_or(ReplayReason::Completed), "")).result
     }
 }
 

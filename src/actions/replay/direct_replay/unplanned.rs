@@ -10,6 +10,8 @@ use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
 use redrive_replay::plan::preflight::describe_superseded;
 use redrive_replay::settings::setting_names::SettingNames;
+use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Debug, Default)]
@@ -29,8 +31,6 @@ pub(crate) struct UnplannedMessages {
     /// Other messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
     pub(super) expression_error: Option<String>,
-    /// The warnings of a selection that has left no part to show them.
-    pub(super) of_selection: Vec<String>,
     /// Why the first of them with a schema is not decoded.
     pub(crate) schema_failure: Option<SchemaFailure>,
     /// Messages beyond the largest plan.
@@ -39,10 +39,6 @@ pub(crate) struct UnplannedMessages {
     pub(super) above_limit: u64,
     /// Messages beyond the scan limit.
     pub(crate) unread: u64,
-    /// Messages that other clients hold unacknowledged.
-    pub(super) held: u64,
-    /// Messages that left the queue during the read.
-    pub(super) gone: u64,
     /// The gaps of the read that word themselves.
     pub(super) other_gaps: Vec<CoverageGap>,
     /// Messages that name no target to which a replay can return them.
@@ -54,7 +50,6 @@ pub(crate) struct UnplannedMessages {
     /// Messages behind one of their group that stays.
     pub(super) blocked: u64,
     pub(super) after_cut_off: u64,
-    pub(crate) missing_fingerprints: u64,
     pub(super) superseded: u64,
     /// The number of messages to which the edit does not apply, and the reason for the first one.
     pub(super) uneditable: Option<(u64, EditFailure)>,
@@ -72,19 +67,7 @@ impl UnplannedMessages {
         })
     }
 
-    pub(crate) fn warnings(&self, names: SettingNames, words: BrokerWords) -> Vec<String> {
-        let Self {
-            without_queue,
-            unjudged,
-            too_many,
-            unread,
-            held,
-            gone,
-            missing_fingerprints,
-            superseded,
-            uneditable,
-            ..
-        } = *self;
+    pub(super) fn findings(&self, names: SettingNames, words: BrokerWords) -> Vec<Finding> {
         let is_form = matches!(names, SettingNames::Form(_));
         let choose_target = match is_form {
             true => &format!("select only these, and then enter a target {}", words.queue),
@@ -92,43 +75,65 @@ impl UnplannedMessages {
         };
         let repeat = if is_form { "make another plan afterwards" } else { "run the command again" };
         let or_hidden = if self.may_lack_acl { ", or the user lacks the ACL Write on it" } else { "" };
-        let reasons: [(u64, &str); _] = [
+        let without_queue = format!(
+            "stay, because their {} is unknown or deleted{or_hidden}: replay the others first, or {choose_target}",
+            words.work_queue
+        );
+        let reasons: [(FindingCode, u64, &str); _] = [
+            (FindingCode::UnknownQueue, self.without_queue, &without_queue),
             (
-                without_queue,
-                &format!(
-                    "stay, because their {} is unknown or deleted{or_hidden}: replay the others first, or {choose_target}",
-                    words.work_queue
-                ),
+                FindingCode::UnknownAge,
+                self.without_failure_time,
+                &format!("stay, because {}", self.time_advice),
             ),
-            (self.without_failure_time, &format!("stay, because {}", self.time_advice)),
-            (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
-            (too_many, &format!("stay, because they don't fit into one plan: {repeat}")),
-            (unread, &format!("were not read: {}", names.scan_limit_remedy())),
-            (held, "were not read, because another client holds them unacknowledged: stop that client"),
-            (gone, "were not read, because they expired or another client took them"),
-            (missing_fingerprints, &format!("with the listed fingerprints are not in the {}", words.queue)),
-            (superseded, &describe_superseded(words)),
-            (self.blocked, BLOCKED_ADVICE),
-            (self.after_cut_off, LATE_ADVICE),
+            (
+                FindingCode::Unplanned,
+                self.too_many,
+                &format!("stay, because they don't fit into one plan: {repeat}"),
+            ),
+            (FindingCode::ScanLimit, self.unread, &format!("were not read: {}", names.scan_limit_remedy())),
+            (FindingCode::Superseded, self.superseded, &describe_superseded(words)),
+            (FindingCode::GroupBlocked, self.blocked, BLOCKED_ADVICE),
+            (FindingCode::AfterCutOff, self.after_cut_off, LATE_ADVICE),
         ];
-        let reasons = reasons.into_iter().chain(self.route_reasons(is_form)).filter(|(count, _)| *count > 0);
-        let uneditable = uneditable.map(|(count, why)| {
-            format!("some {} can't be edited, and stay ({count} in all): in the first, {why}", words.messages)
+        let of_routes = self.route_reasons(is_form).map(|(count, why)| (FindingCode::Unplanned, count, why));
+        let counted = reasons.into_iter().chain(of_routes).filter(|(_, count, _)| *count > 0);
+        let counted = counted
+            .map(|(code, count, why)| (code, format!("some {} {why} ({count} in all)", words.messages)));
+        let uneditable = self.uneditable.map(|(count, why)| {
+            let text = format!(
+                "some {} can't be edited, and stay ({count} in all): in the first, {why}",
+                words.messages
+            );
+            (FindingCode::EditNotApplicable, text)
         });
-        reasons
-            .map(|(count, why)| format!("some {} {why} ({count} in all)", words.messages))
-            .chain(self.selection_warnings())
+        let of_targets = self.target_warnings(choose_target, words);
+        counted
+            .chain(self.describe_unjudged(words))
             .chain(uneditable)
-            .chain(self.target_warnings(choose_target, words))
-            .chain(self.other_gaps.iter().map(|gap| gap.describe(names, words)))
+            .chain(of_targets.into_iter().map(|text| (FindingCode::Unplanned, text)))
+            .chain(
+                self.other_gaps.iter().map(|gap| (FindingCode::ReadIncomplete, gap.describe(names, words))),
+            )
+            .map(|(code, text)| Finding::warning(code, text))
             .collect()
     }
 
-    fn selection_warnings(&self) -> impl Iterator<Item = String> {
-        let of_schema = self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}"));
-        let of_expression =
-            self.expression_error.as_ref().map(|why| format!("the first error of the expression: {why}"));
-        of_schema.or(of_expression).into_iter().chain(self.of_selection.iter().cloned())
+    fn describe_unjudged(&self, words: BrokerWords) -> Option<(FindingCode, String)> {
+        let count = Some(self.unjudged).filter(|count| *count > 0)?;
+        let text = format!(
+            "some {} stay, because they lack the time, reason or value that the selection needs ({count} in all)",
+            words.messages
+        );
+        Some(match (self.schema_failure, &self.expression_error) {
+            (Some(why), _) => {
+                (FindingCode::ExpressionFailed, format!("{text}; some bodies are not decoded, because {why}"))
+            }
+            (None, Some(why)) => {
+                (FindingCode::ExpressionFailed, format!("{text}; the first error of the expression: {why}"))
+            }
+            (None, None) => (FindingCode::Unplanned, text),
+        })
     }
 
     fn target_warnings(&self, choose_target: &str, words: BrokerWords) -> Vec<String> {

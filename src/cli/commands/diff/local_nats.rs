@@ -42,6 +42,9 @@ pub(super) async fn apply(
         let declared = collector.declare(&pipeline.spec, &Term::unlimited()).await?;
         refuse_blockers(pipeline, &declared)?;
         outcome = outcome.max(print(&describe_declared(pipeline, &declared)));
+        if declared.unresolved_loss().is_some() {
+            outcome = CommandOutcome::Failed;
+        }
     }
     let Some(first) = pipelines.first() else { return Ok(outcome) };
     Ok(outcome.max(print(&format!(

@@ -156,7 +156,9 @@ impl StreamsDiff {
             namespace: manifest.namespace.clone(),
             name: manifest.name.clone(),
             queue: spec.queue.clone(),
-            streams: consumer.map(|name| stream_names(&name, spec.keep_terminated)).unwrap_or_default(),
+            streams: consumer
+                .map(|name| stream_names(&name, spec.keep_terminated == Some(true)))
+                .unwrap_or_default(),
             changes: None,
             reserved_bytes: None,
             change_list: String::new(),
@@ -167,7 +169,9 @@ impl StreamsDiff {
 
     pub(super) fn outcome(&self) -> CommandOutcome {
         match self.changes.as_deref() {
-            _ if !self.blocked.is_empty() => CommandOutcome::Failed,
+            _ if !self.blocked.is_empty() || self.notes.iter().any(Finding::is_error) => {
+                CommandOutcome::Failed
+            }
             None | Some([]) => CommandOutcome::Success,
             Some(_) => CommandOutcome::Changes,
         }

@@ -3,6 +3,7 @@
 //! Each replay is created suspended, so that it is planned and another user can approve it. The command resumes the
 //! replays one by one, and deletes those that it has not resumed.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
@@ -95,6 +96,15 @@ impl BatchMember {
         Connected { client: client.clone(), namespace: self.replay.namespace().unwrap_or_default() }
     }
 
+    async fn delete(&self, client: &Client) -> Result<(), ReplayBatchError> {
+        let name = self.replay.name_any();
+        let api = self.cluster(client).api::<DlqReplay>();
+        match api.delete(&name, &DeleteParams::default()).await.map_err(ActionError::from) {
+            Ok(_) | Err(ActionError::NotFound(_)) => Ok(()),
+            Err(source) => Err(ReplayBatchError::DeleteUnstarted { name, source }),
+        }
+    }
+
     fn has_ended(&self) -> bool {
         self.replay.summary().is_some()
     }
@@ -124,6 +134,13 @@ impl BatchMember {
             None => format!("no plan yet; {}", text::phase(&self.replay)),
         }
     }
+}
+
+/// The namespace and the spec of one replay.
+type ReplayRequest = (String, DlqReplaySpec);
+
+fn batch_id(began: Timestamp) -> String {
+    began.strftime("%Y%m%d-%H%M%S").to_string()
 }
 
 struct ReplayBatch {
@@ -177,7 +194,22 @@ impl ReplayBatch {
         pipelines: &[(String, String)],
         spec: DlqReplaySpec,
     ) -> Result<CommandOutcome, CommandError> {
-        self.plan(pipelines, &spec).await?;
+        let to_request = |(namespace, name): &(String, String)| {
+            (
+                namespace.clone(),
+                DlqReplaySpec { pipeline_ref: PipelineRef { name: name.clone() }, ..spec.clone() },
+            )
+        };
+        let now = Timestamp::now();
+        eprintln!(
+            "planning {} {}s with the label {BATCH}={}",
+            pipelines.len(),
+            spec.operation().noun(),
+            batch_id(now)
+        );
+        self.plan(pipelines.iter().map(to_request).collect(), now).await?;
+        let narrowed = self.withdraw_foreign_names().await?;
+        self.plan(narrowed, now).await?;
         print(&self.plans());
         let ready = || self.members.iter().filter(|member| member.has_work());
         let replays = ready().count();
@@ -206,25 +238,37 @@ impl ReplayBatch {
         Ok(self.members.iter().map(ending).max().unwrap_or(CommandOutcome::Success))
     }
 
-    async fn plan(
-        &mut self,
-        pipelines: &[(String, String)],
-        spec: &DlqReplaySpec,
-    ) -> Result<(), ActionError> {
-        let now = Timestamp::now();
-        let id = now.strftime("%Y%m%d-%H%M%S").to_string();
-        eprintln!("planning {} {}s with the label {BATCH}={id}", pipelines.len(), spec.operation().noun());
-        for (namespace, name) in pipelines {
-            let pipeline_ref = PipelineRef { name: name.clone() };
-            let spec = DlqReplaySpec { pipeline_ref, suspend: true, ..spec.clone() };
-            let mut replay = DlqReplay::new(&generated_name(name, now), spec);
-            replay.labels_mut().insert(BATCH.to_owned(), id.clone());
-            let cluster = Connected { client: self.client.clone(), namespace: namespace.clone() };
+    /// A name needs a match in only one pipeline. Deletes the replays that miss a name for that reason, and returns their
+    /// requests without it, unless nothing is left to select.
+    async fn withdraw_foreign_names(&mut self) -> Result<Vec<ReplayRequest>, ReplayBatchError> {
+        let matched =
+            BTreeSet::from_iter(self.members.iter().flat_map(|member| member.replay.matched_names()));
+        let mut requests = Vec::new();
+        for index in (0..self.members.len()).rev() {
+            let replay = &self.members[index].replay;
+            let Some(plan) = replay.plan().filter(|plan| plan.in_queue > 0) else { continue };
+            let foreign = &matched & &BTreeSet::from_iter(plan.facts().unmatched.clone());
+            if !foreign.is_empty() {
+                let namespace = replay.namespace().unwrap_or_default();
+                requests.extend(replay.spec.without_names(&foreign).map(|spec| (namespace, spec)));
+                self.members[index].delete(&self.client).await?;
+                self.members.remove(index);
+            }
+        }
+        Ok(requests)
+    }
+
+    async fn plan(&mut self, requests: Vec<ReplayRequest>, began: Timestamp) -> Result<(), ActionError> {
+        for (namespace, spec) in requests {
+            let name = generated_name(&spec.pipeline_ref.name, began);
+            let mut replay = DlqReplay::new(&name, DlqReplaySpec { suspend: true, ..spec });
+            replay.labels_mut().insert(BATCH.to_owned(), batch_id(began));
+            let cluster = Connected { client: self.client.clone(), namespace };
             self.members
                 .push(BatchMember { replay: create(&cluster, replay, true).await?, is_started: false });
         }
         let is_planning = |member: &BatchMember| !member.has_ended() && member.planned().is_none();
-        let mut planning = self.members.len();
+        let mut planning = self.members.iter().filter(|one| is_planning(one)).count();
         let mut since = Instant::now();
         while planning > 0 && since.elapsed() < PLAN_PATIENCE {
             self.refresh(is_planning).await?;
@@ -328,12 +372,7 @@ impl ReplayBatch {
         for member in
             self.members.iter().filter(|member| !member.is_started && member.replay.admission().is_none())
         {
-            let api = member.cluster(&self.client).api::<DlqReplay>();
-            let name = member.replay.name_any();
-            match api.delete(&name, &DeleteParams::default()).await.map_err(ActionError::from) {
-                Ok(_) | Err(ActionError::NotFound(_)) => {}
-                Err(source) => result = Err(ReplayBatchError::DeleteUnstarted { name, source }),
-            }
+            result = member.delete(&self.client).await.and(result);
         }
         result
     }

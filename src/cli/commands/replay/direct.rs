@@ -6,18 +6,21 @@ mod part_printer;
 mod questions;
 
 use std::fs::File;
-use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_brokers::interface::{Broker, Capabilities, ScanError};
+use redrive_brokers::interface::{Broker, ScanError};
 use redrive_dead_letter::broker_rules::TargetNameError;
 use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::settings::setting_names::SettingNames;
-use redrive_resources::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::{
+    AcceptedLoss, DlqReplay, DlqReplaySpec, ProgressOutcome, ReplayOperation, TargetKind,
+};
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::formatting::shell_word;
 use tokio_util::sync::CancellationToken;
 
@@ -26,11 +29,10 @@ use super::edit::describe_examples;
 use super::error::{ReplayFlagError, ReplayStartError};
 use super::interactive::confirm_start;
 use super::listing::describe_listing;
-use super::short_text::{ReplayText, TextLength, describe_new_failures};
+use super::short_text::{ReplayText, TextLength};
 use super::{ReplayArguments, refused, text};
 use crate::actions::access::leased_read::REPLAY_EFFECTS;
 use crate::actions::access::readable_queue::ReadableQueue;
-use crate::actions::replay::cause_rows::read_cause_rows;
 use crate::actions::replay::direct_replay::files::create_state_directory;
 use crate::actions::replay::direct_replay::ledger::{NO_HISTORY, needs_start_time};
 use crate::actions::replay::direct_replay::{DirectReplay, DirectReplayError, PlanRefusal};
@@ -264,14 +266,11 @@ async fn plan_and_run(
         Ok(direct) => direct,
         Err(error) => return explain_missing_plan(error, arguments, spec, chosen),
     };
-    if !arguments.yes && std::io::stdin().is_terminal() {
-        direct.extend_deadlines();
-    }
     direct.may_discard_retries = arguments.direct.discard_retries;
     let is_copy_due = arguments.broker.has_ledger_file() && ledger_copy::announce(chosen).await;
-    let warnings = describe_unplanned(&direct, chosen.capabilities());
+    let warnings = describe_unplanned(&direct, spec.operation());
     print(&(describe_plans(arguments, spec, chosen, &direct).await? + &warnings));
-    let replays = direct.parts.iter().map(|part| &part.replay).filter(|_| direct.refusal().is_none());
+    let replays = direct.parts.iter().map(|part| &part.replay);
     let answer = chosen.stop.run_until_cancelled(super::outdated::ask_to_include(arguments, replays)).await;
     if let Some(outdated) = answer.ok_or(ReplayStartError::Interrupted)?? {
         drop(direct);
@@ -300,23 +299,9 @@ async fn review_and_run(
         chosen.report_omissions(&arguments.broker).await;
     }
     match direct.refusal() {
-        Some(refusal) if refusal != PlanRefusal::Empty => return Ok(untouched(&refusal.describe(words))),
-        Some(refusal) if direct.may_have_messages || !warnings.is_empty() => {
-            let refusal = refusal.describe(words);
-            let may_be_settled = capabilities.has_ledger && warnings.is_empty();
-            let scope = if may_be_settled { " that is not replayed or discarded already" } else { "" };
-            let advice = format!("`redrive inspect` shows which {} the {} has", words.messages, words.queue);
-            return Ok(untouched(&format!("{refusal}{scope}: {advice}")));
-        }
-        _ => {}
-    }
-    if replays.is_empty() {
-        print(&if capabilities.has_ledger {
-            format!("No {} is left to replay.\n", words.message)
-        } else {
-            format!("The {queue} has no ready {messages}.\n", messages = words.messages, queue = words.queue)
-        });
-        return Ok(CommandOutcome::Success);
+        Some(PlanRefusal::Empty) => return Ok(end_without_messages(spec, &direct)),
+        Some(refusal) => return Ok(untouched(&refusal.describe(words))),
+        None => {}
     }
     let needs_consent = direct.has_unknown_facts() && !arguments.direct.allow_unknown_settings;
     if needs_consent && arguments.yes {
@@ -326,6 +311,9 @@ async fn review_and_run(
         return Ok(end_dry_run(arguments, spec, &direct));
     }
     let confirm = async {
+        if replays.iter().copied().all(holds_all_records) {
+            return Ok(());
+        }
         if needs_consent {
             questions::confirm_unknown_facts(spec, capabilities.kind).await?;
         }
@@ -337,8 +325,41 @@ async fn review_and_run(
         Err(error) => return Ok(untouched(&error.to_string())),
     };
     let ending = run_parts(arguments, &direct, chosen, &audit_file).await;
-    print(warnings);
-    Ok(if warnings.is_empty() { ending } else { ending.max(CommandOutcome::WithFailures) })
+    // The result of a single part has the findings.
+    if direct.parts.len() > 1 {
+        print(warnings);
+    }
+    if ending == CommandOutcome::of_replay(ReplayReason::CompletedWithFailures) {
+        print(&super::outdated::suggest_commands(direct.parts.iter().map(|part| &part.replay)));
+    }
+    Ok(ending)
+}
+
+/// Such a replay moves nothing, so there is nothing to confirm.
+fn holds_all_records(replay: &DlqReplay) -> bool {
+    replay.holds_outdated_records() && replay.plan().is_some_and(|plan| text::most(replay, plan) == 0)
+}
+
+fn end_without_messages(spec: &DlqReplaySpec, direct: &DirectReplay) -> CommandOutcome {
+    let capabilities = direct.capabilities();
+    let BrokerWords { message, messages, queue, .. } = capabilities.words;
+    let result = direct.result_of_empty_plan();
+    let advice = format!("`redrive inspect` shows which {messages} the {queue} has");
+    if result != ReplayReason::Completed {
+        let why = format!("{}: {advice}", PlanRefusal::Empty.describe(capabilities.words));
+        refuse_start(spec, &why, capabilities.words);
+    } else if direct.may_have_messages {
+        print(&format!("{result}: no {message} is selected, so nothing has moved: {advice}\n"));
+    } else if capabilities.has_ledger {
+        print(&format!("No {message} is left to replay.\n"));
+    } else {
+        print(&format!("The {queue} has no ready {messages}.\n"));
+    }
+    let leaves_outdated = direct.findings.iter().any(|finding| finding.code == FindingCode::OutdatedLeftOut);
+    if leaves_outdated && spec.operation() == ReplayOperation::Replay {
+        print(&super::outdated::suggest_discard());
+    }
+    CommandOutcome::of_replay(result)
 }
 
 fn end_dry_run(arguments: &ReplayArguments, spec: &DlqReplaySpec, direct: &DirectReplay) -> CommandOutcome {
@@ -347,8 +368,13 @@ fn end_dry_run(arguments: &ReplayArguments, spec: &DlqReplaySpec, direct: &Direc
     if let Err(error) = DirectReplay::check_files(&audit, archive.as_deref()) {
         return refuse_start(spec, &error.to_string(), words);
     }
-    print(&text::dry_run(spec.operation(), words));
-    CommandOutcome::Success
+    let planned = ProgressOutcome::new(ReplayReason::Completed, &text::nothing_done(spec.operation(), words));
+    let ProgressOutcome { result, message, .. } = direct.judge(planned);
+    match result {
+        ReplayReason::Completed => print(&text::dry_run(spec.operation(), words)),
+        _ => print(&text::wrap_for(&std::io::stdout(), format!("{result}: {}\n", text::lines(&message)))),
+    };
+    CommandOutcome::of_replay(result)
 }
 
 fn explain_missing_plan(
@@ -381,11 +407,6 @@ async fn run_parts(
         never = explain_slow_stop(&chosen.stop) => never,
     };
     printer.print_sum();
-    for request in printer.with_failures {
-        let rows =
-            read_cause_rows(&chosen.queue, &*chosen.broker.client(), Some(request), &chosen.stop).await;
-        print(&describe_new_failures(&rows, direct.capabilities().words));
-    }
     if direct.parts.len() > 1 && !printer.incomplete.is_empty() {
         eprint!("\n{}", text::wrap(&format!("Not completed: {}", printer.incomplete.join(", "))));
     }
@@ -459,16 +480,12 @@ async fn describe_plans(
     Ok(out)
 }
 
-fn describe_unplanned(
-    DirectReplay { unplanned, routes, .. }: &DirectReplay,
-    capabilities: Capabilities,
-) -> String {
+fn describe_unplanned(direct: &DirectReplay, operation: ReplayOperation) -> String {
+    let DirectReplay { findings, unplanned, routes, .. } = direct;
+    let capabilities = direct.capabilities();
     let words = capabilities.words;
     let mut out = String::new();
-    unplanned
-        .warnings(SettingNames::Flags, words)
-        .into_iter()
-        .for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
+    text::finding_lines(&mut out, findings, operation);
     if unplanned.without_queue > 0
         && let [queue] = routes.work_queues.as_slice()
     {

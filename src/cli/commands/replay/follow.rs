@@ -15,18 +15,14 @@ use redrive_brokers::interface::Capabilities;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_resources::DlqReplay;
 use redrive_resources::conditions::ReplayReason;
-use tokio_util::sync::CancellationToken;
 
 use super::edit::print_examples;
 use super::listing::print_listing;
-use super::short_text::{ReplayText, describe_new_failures};
+use super::short_text::ReplayText;
 use super::text;
 use crate::actions::access::cluster::Connected;
 use crate::actions::error::refusal;
-use crate::actions::replay::cause_rows::read_pipeline_causes;
-use crate::actions::replay::direct_replay::request_name;
 use crate::cli::render::output::OutputFormat;
-use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, CommandOutcome, print};
 
 /// The shortest time between two lines that only show progress.
@@ -149,13 +145,6 @@ impl Screen {
             }
         }
         self.end(last);
-        if self.output == OutputFormat::Text && last.summary().is_some_and(|end| end.returned > Some(0)) {
-            let stop = CancellationToken::new();
-            stop_on_signals(stop.clone())?;
-            let rows =
-                Box::pin(read_pipeline_causes(cluster, &last.spec, Some(request_name(last)), &stop)).await;
-            print(&describe_new_failures(&rows, self.capabilities.words));
-        }
         Ok(())
     }
 
@@ -269,7 +258,7 @@ impl Screen {
     }
 
     /// Prints part of the result. It goes to standard error if standard output is reserved for JSON or YAML.
-    fn result(&self, text: &str) {
+    pub(super) fn result(&self, text: &str) {
         self.without_bar(|| match self.output {
             OutputFormat::Text => drop(print(text)),
             OutputFormat::Json | OutputFormat::Yaml => eprint!("{text}"),

@@ -1,6 +1,5 @@
 //! `redrive replay PIPELINE` on a terminal: creates the replay suspended, shows its plan, asks, and follows it.
 
-use std::io::IsTerminal as _;
 use std::pin::pin;
 
 use kube::ResourceExt;
@@ -10,19 +9,18 @@ use redrive_dead_letter::cause::row::CauseRow;
 use redrive_dead_letter::words::capitalized;
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{DlqReplay, Duration, OutdatedRecords};
-use redrive_topology::finding_code::FindingCode;
 use tokio_util::sync::CancellationToken;
 
 use super::edit::print_examples;
 use super::error::ReplayStartError;
 use super::follow::{FollowError, Screen, Until};
 use super::listing::print_listing;
-use super::{ReplayArguments, refused, text};
+use super::{ReplayArguments, text};
 use crate::actions::access::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::replay::cause_rows::read_pipeline_causes;
 use crate::actions::replay::control::{ReplayAction, control};
-use crate::actions::replay::create::{create, derive_deadline};
+use crate::actions::replay::create::create;
 use crate::cli::confirm::ask;
 use crate::cli::render::suggested_command::SuggestedCommand;
 use crate::cli::signals::interruption;
@@ -41,9 +39,6 @@ pub(super) async fn run(
     // The console would mistake an expiring plan with fingerprints for one of its own.
     if manifest.spec.select.as_ref().is_none_or(|select| select.fingerprints.is_empty()) {
         manifest.spec.plan_expires_after = Some(PLAN_LIFETIME);
-    }
-    if !arguments.yes && std::io::stdin().is_terminal() {
-        derive_deadline(cluster, &mut manifest.spec).await;
     }
     let mut interrupted = Box::pin(interruption()?);
     let mut screen = arguments.screen(&manifest, capabilities);
@@ -65,9 +60,22 @@ pub(super) async fn run(
         }
     }
     control(cluster, &name, ReplayAction::Resume).await?;
-    let mut screen = arguments.screen(&replay, capabilities);
+    let screen = arguments.screen(&replay, capabilities);
+    follow_unless_interrupted(arguments, cluster, screen, &replay, Until::Ended, interrupted).await
+}
+
+/// Prints the progress and the result. An interruption leaves the replay running.
+pub(super) async fn follow_unless_interrupted(
+    arguments: &ReplayArguments,
+    cluster: &Connected,
+    mut screen: Screen,
+    replay: &DlqReplay,
+    until: Until,
+    interrupted: impl Future<Output = ()>,
+) -> Result<CommandOutcome, CommandError> {
+    let name = replay.name_any();
     let (last, ending) = tokio::select! {
-        ended = screen.watch(cluster, &replay, Until::Ended) => ended?,
+        ended = screen.watch(cluster, replay, until) => ended?,
         () = interrupted => {
             let command = |words: &[&str]| SuggestedCommand::new(words).with(arguments.cluster.flags()).to_string();
             let follow_command = command(&["replay", "--follow", &name]);
@@ -79,13 +87,13 @@ pub(super) async fn run(
 }
 
 /// Reads before the replay exists, so that it does not compete with the plan for the queue.
-async fn read_causes(
+pub(super) async fn read_causes(
     cluster: &Connected,
     manifest: &DlqReplay,
     interrupted: impl Future<Output = ()>,
 ) -> Result<Vec<CauseRow>, ReplayStartError> {
     let stop = CancellationToken::new();
-    let mut read = pin!(read_pipeline_causes(cluster, &manifest.spec, None, &stop));
+    let mut read = pin!(read_pipeline_causes(cluster, &manifest.spec, &stop));
     tokio::select! {
         causes = &mut read => Ok(causes),
         () = interrupted => {
@@ -117,27 +125,18 @@ async fn review(
     let words = capabilities.words;
     let ending;
     (*replay, ending) = unless(&mut *interrupted, screen.watch(cluster, replay, Until::Planned)).await?;
+    let shown = std::mem::take(&mut screen.text);
     drop(screen);
-    let operation = replay.spec.operation();
-    if ending == CommandOutcome::Success && replay.finding(FindingCode::NoSuchCause).is_some() {
-        return Ok(Review::End(refused(
-            "--cause selects no message: `redrive inspect` shows the causes in the queue",
-        )));
-    }
     let stop = print_examples(cluster, replay).await?;
     print_listing(cluster, replay, None, &stop, words).await?;
-    if let Some(summary) = replay.summary() {
-        let leaves_all = replay.planned_matches() == Some(0) && replay.unselected() > 0;
-        let is_preview = replay.spec.dry_run && ending == CommandOutcome::Success && !leaves_all;
-        let result =
-            if is_preview { text::dry_run(operation, words) } else { text::summary(replay, summary, words) };
-        print(&text::wrap_for(&std::io::stdout(), result));
-        return Ok(Review::End(ending));
-    }
     if let Some(outdated) =
         unless(&mut *interrupted, super::outdated::ask_to_include(arguments, [&*replay])).await?
     {
         return Ok(Review::PlanAgain(outdated));
+    }
+    if let Some(summary) = replay.summary() {
+        print(&text::wrap_for(&std::io::stdout(), shown.result(replay, summary, words)));
+        return Ok(Review::End(ending));
     }
     unless(interrupted, confirm_start(arguments, &[replay], capabilities)).await.map(|()| Review::Start)
 }

@@ -79,7 +79,6 @@ pub(super) fn manifest(
         return Err(ReplayFlagError::AdaptiveWithoutConsumers.into());
     }
     arguments.edit.add_to(&mut spec)?;
-    spec.derive_batch_and_window();
     let name = arguments.name.clone().unwrap_or_else(|| generated_name(pipeline, now));
     let mut manifest = DlqReplay::new(&name, spec);
     manifest.metadata.namespace.clone_from(&arguments.cluster.namespace);

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-use redrive_resources::{DlqReplay, OutdatedRecords};
+use redrive_resources::{DlqReplay, OutdatedRecords, ReplayPlan};
 
 use super::ReplayArguments;
 use super::given_flags::GivenFlags;
@@ -18,6 +18,12 @@ const DISCARD_FLAGS: [&str; 5] = ["pipeline", "justification", "from", "watch", 
 
 const QUESTION: &str = "Does every record count, like \"add 5\", even after a newer one with its key? If only the last \
                         record of a key counts, like an address, answer no.";
+const FIFO_QUESTION: &str = "Does every message count, like \"add 5\", even after a later one of its group? If only the \
+                             last message of a group counts, like an address, answer no.";
+
+fn moves_groups(replay: &DlqReplay) -> bool {
+    replay.plan().is_some_and(ReplayPlan::moves_groups)
+}
 
 /// Whether the user wants a new plan that includes the records that these plans hold. A script decides with a flag.
 pub(super) async fn ask_to_include<'a>(
@@ -25,15 +31,21 @@ pub(super) async fn ask_to_include<'a>(
     replays: impl IntoIterator<Item = &'a DlqReplay>,
 ) -> Result<Option<OutdatedRecords>, CommandError> {
     let may_ask = !arguments.yes && !arguments.dry_run && require_terminal().is_ok();
-    let is_included = may_ask
-        && replays.into_iter().any(DlqReplay::holds_outdated_records)
-        && ask(QUESTION.to_owned()).await?;
+    let is_open = |replay: &&DlqReplay| replay.holds_outdated_records() && !replay.has_other_error();
+    let mut holding = replays.into_iter().filter(|replay| may_ask && is_open(replay));
+    let Some(question) =
+        holding.next().map(|replay| if moves_groups(replay) { FIFO_QUESTION } else { QUESTION })
+    else {
+        return Ok(None);
+    };
+    let is_included = ask(question.to_owned()).await?;
     Ok(is_included.then_some(OutdatedRecords::Include))
 }
 
 #[derive(Clone, Copy)]
 enum Suggestion {
     Decide,
+    IncludeGroups,
     Discard,
 }
 
@@ -41,11 +53,17 @@ enum Suggestion {
 pub(super) fn suggest_commands<'a>(replays: impl IntoIterator<Item = &'a DlqReplay>) -> String {
     let suggestion = replays.into_iter().find_map(|replay| {
         let discard = replay.leaves_outdated_states().then_some(Suggestion::Discard);
-        discard.or(replay.holds_outdated_records().then_some(Suggestion::Decide))
+        let decision = if moves_groups(replay) { Suggestion::IncludeGroups } else { Suggestion::Decide };
+        discard.or(replay.holds_outdated_records().then_some(decision))
     });
     suggestion
         .and_then(|suggestion| describe_commands(suggestion, std::env::args_os().skip(1)))
         .unwrap_or_default()
+}
+
+/// For a replay that has no plan, because it has left out all records.
+pub(super) fn suggest_discard() -> String {
+    describe_commands(Suggestion::Discard, std::env::args_os().skip(1)).unwrap_or_default()
 }
 
 /// `None` if this process has not chosen the records of one queue.
@@ -68,6 +86,10 @@ fn describe_commands(suggestion: Suggestion, words: impl IntoIterator<Item = OsS
             "If every record counts:\n{}If only the last record of a key counts:\n{}\n",
             repeat(&replay).with([("--outdated", "include")]).with(reason).to_block(),
             repeat(&replay).with([("--outdated", "exclude")]).with(reason).to_block()
+        ),
+        Suggestion::IncludeGroups => format!(
+            "If every message counts:\n{}\n",
+            repeat(&replay).with([("--outdated", "include")]).with(reason).to_block()
         ),
         Suggestion::Discard => format!(
             "To discard the outdated records:\n{}\n",

@@ -5,15 +5,18 @@ use crate::cli::render::escape::clean;
 use crate::cli::render::table::table;
 use crate::cli::render::units::number;
 
-/// The widest error in the table. Its end tells more than its package.
+/// The widest error in the table.
 const ERROR_COLUMNS: usize = 28;
 
 pub(super) fn answer_line(view: &ResultView) -> String {
     clean(&view.answer(number)) + "\n"
 }
 
-/// The table, and below it the new errors and the reasons for staying.
+/// The table, and below it the new errors. Empty for a single cause, whose row would repeat the sentence.
 pub(super) fn result_table(view: &ResultView) -> String {
+    if view.rows.len() == 1 {
+        return String::new();
+    }
     let finished = view.finished_label().to_uppercase();
     let heading =
         ["CAUSE", "SELECTED", &finished, "FAILED AGAIN", "NOT KNOWN", "STAYED", "ERROR"].map(str::to_owned);
@@ -27,16 +30,15 @@ pub(super) fn result_table(view: &ResultView) -> String {
             out +=
                 &format!("  {}: {count} failed again with {summary} ({})\n", clean(name), clean(&error.id));
         }
-        if let Some(why) = row.why_stayed() {
-            out += &format!("  {}: {} stayed ({why})\n", clean(name), number(row.stayed));
-        }
     }
-    out + "\n"
+    out
 }
 
 fn to_cells(row: &ResultRow) -> [String; 7] {
     let error = clean(&row.summary);
-    let short = error.rsplit('.').find(|part| !part.is_empty()).filter(|_| error.len() > ERROR_COLUMNS);
+    // The end of a long type name tells more than its package.
+    let is_long_type = error.len() > ERROR_COLUMNS && !error.contains(' ');
+    let short = error.rsplit('.').find(|part| !part.is_empty()).filter(|_| is_long_type);
     [
         clean(row.id.as_deref().unwrap_or("others")),
         number(row.selected),

@@ -1,8 +1,6 @@
 //! `redrive replay --search`: finds the messages in this process, and selects them by fingerprint. The search text can
 //! be personal data, so it is stored in neither a DlqReplay nor an audit record.
 
-use std::time::Duration;
-
 use redrive_brokers::interface::ScanError;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::export::ExportedMessage;
@@ -18,9 +16,6 @@ use crate::cli::cluster::get_pipeline;
 use crate::cli::flags::queue_access::ChosenQueue;
 use crate::cli::render::escape::lines;
 use crate::cli::{CommandError, CommandOutcome};
-
-/// How long an interrupted read of planned messages may take to requeue its messages in order.
-const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why `--search` gives no replay.
 #[derive(Debug, thiserror::Error)]
@@ -63,20 +58,14 @@ pub(super) async fn run(
     if arguments.print {
         return Ok(super::show(&manifest, arguments.output));
     }
-    let reads_again = manifest.spec.edit().is_some() || manifest.spec.dry_run;
-    let delay = if reads_again { REQUEUE_TIMEOUT } else { Duration::ZERO };
     let create = Box::pin(super::create(arguments, manifest));
-    if arguments.is_interactive() {
+    if arguments.is_interactive() || arguments.until().is_some() {
         return create.await;
     }
     // The scan has installed signal handlers, so a signal no longer ends the process.
-    let interrupted = async {
-        chosen.stop.cancelled().await;
-        tokio::time::sleep(delay).await;
-    };
     tokio::select! {
         ending = create => ending,
-        () = interrupted => Err(ReplaySearchError::Interrupted.into()),
+        () = chosen.stop.cancelled() => Err(ReplaySearchError::Interrupted.into()),
     }
 }
 

@@ -99,9 +99,10 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long, value_name = "CEL", help_heading = "Selection")]
     expression: Option<String>,
 
-    /// Only on Kafka: include, exclude or select only the records whose key has a newer record that has not failed. With
+    /// On Kafka: include, exclude or select only the records whose key has a newer record that has not failed. With
     /// exclude and only, records for which that is unknown are not selected. Default: a replay moves only the records that
-    /// are known not to be outdated, unless its pipeline has replayPolicy.messagesAre: Events.
+    /// are known not to be outdated, unless its pipeline has replayPolicy.messagesAre: Events. On SQS, include
+    /// moves the groups of a FIFO queue, which otherwise stay.
     #[arg(long, value_name = "include|exclude|only", value_parser = outdated_records, help_heading = "Selection")]
     outdated: Option<OutdatedRecords>,
     /// Maximum number of messages to select, in queue order.
@@ -136,7 +137,10 @@ impl SelectionArguments {
     /// Fails for a selector that no message of this broker can match.
     pub(in crate::cli) fn refuse_inapplicable(&self, broker: Capabilities) -> Result<(), BrokerAccessError> {
         check_message_ids(broker, &self.message_ids)?;
-        refuse_flags(broker, [("--outdated", self.outdated.is_some() && broker.kind != BrokerKind::Kafka)])?;
+        let is_for_groups = broker.has_message_groups && self.outdated == Some(OutdatedRecords::Include);
+        let has_no_effect = self.outdated.is_some() && broker.kind != BrokerKind::Kafka && !is_for_groups;
+        let flag = if broker.has_message_groups { "--outdated other than include" } else { "--outdated" };
+        refuse_flags(broker, [(flag, has_no_effect)])?;
         if broker.kind == BrokerKind::RabbitMq {
             return Ok(());
         }

@@ -7,7 +7,7 @@ use redrive_brokers::interface::Capabilities;
 use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_replay::settings::{RunGuard, RunPace};
 use redrive_resources::{
-    AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
+    AcceptedLoss, DlqReplay, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
 };
 use redrive_topology::formatting;
 
@@ -15,7 +15,8 @@ use redrive_topology::formatting;
 const MAX_SHOWN_FINGERPRINTS: usize = 3;
 
 /// Each part with its name and its statements. The strings are not escaped.
-pub(super) fn settings(spec: &DlqReplaySpec, capabilities: Capabilities) -> [(String, Vec<String>); 4] {
+pub(super) fn settings(replay: &DlqReplay, capabilities: Capabilities) -> [(String, Vec<String>); 4] {
+    let spec = &replay.spec;
     let words = capabilities.words;
     // The pipeline's maximum rate can only lower the rate.
     let unlimited = ReplayPolicy { max_rate: Some(i32::MAX), ..ReplayPolicy::default() };
@@ -29,7 +30,7 @@ pub(super) fn settings(spec: &DlqReplaySpec, capabilities: Capabilities) -> [(St
     }
     pace.extend(spec.not_before.as_ref().map(|time| format!("not before {}", time.0)));
     pace.extend(spec.after_release.as_ref().map(|release| format!("after the release {}", release.image)));
-    pace.push(format!("for at most {}", span(spec.time_limit())));
+    pace.push(format!("for at most {}", span(replay.deadline().to_std())));
     [
         ("Selection".to_owned(), selection(&spec.select.clone().unwrap_or_default(), words)),
         ("Pace".to_owned(), pace),

@@ -6,14 +6,13 @@ use redrive_dead_letter::cause::row::CauseRow;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{
-    DlqReplay, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StayReason, StoredCode, StoredFinding,
+    DlqReplay, ReplayFrom, ReplayPlan, ReplaySummary, ReplayTo, StoredCode, StoredFinding,
 };
 use redrive_topology::finding_code::FindingCode;
 
-use super::result_table::answer_line;
+use super::result_table::result_table;
 use super::text::{self, clean, number, row};
 use crate::actions::replay::cause_rows::planned_rows;
-use crate::actions::replay::replay_result::result_figures;
 use crate::actions::replay::result_view::ResultView;
 use crate::cli::render::cause_cells::cause_table;
 
@@ -27,7 +26,7 @@ const ROUTINE_FINDINGS: [FindingCode; 3] =
 pub(super) enum TextLength {
     #[default]
     Whole,
-    /// For a terminal. It leaves out the selection and the pace that the user has typed.
+    /// It leaves out the selection and the pace that the user has typed.
     Brief,
 }
 
@@ -48,9 +47,8 @@ impl ReplayText {
             TextLength::Brief if is_ordinary(replay, plan) => brief_overview(replay, plan, capabilities),
             TextLength::Brief => text::overview(replay, plan, capabilities),
         };
-        // The command may have derived it.
-        if let Some(deadline) = replay.spec.deadline {
-            row(&mut out, "Deadline", &deadline.to_string());
+        if replay.deadline().to_std() != replay.spec.time_limit() || replay.spec.deadline.is_some() {
+            row(&mut out, "Deadline", &replay.deadline().to_string());
         }
         if self.lacks_start_time {
             row(&mut out, "Start time", "none (--newer-than): may repeat another tool's replays");
@@ -82,30 +80,29 @@ impl ReplayText {
         out
     }
 
-    /// The figures are left out if they only repeat the plan.
     pub(super) fn result(&self, replay: &DlqReplay, summary: &ReplaySummary, words: BrokerWords) -> String {
-        let is_limited = summary.stayed_because.iter().all(|stayed| stayed.reason == StayReason::AboveLimit);
-        let planned_figures = if is_limited && !summary.stayed_because.is_empty() { 3 } else { 2 };
-        let is_as_planned = summary.result == ReplayReason::Completed
-            && result_figures(replay, summary, number, words).len() == planned_figures;
-        let view = ResultView::of(replay, summary, words);
-        let is_one_row = view.as_ref().is_none_or(|view| view.rows.len() == 1);
+        let has_plan = replay.planned_matches() > Some(0);
+        if replay.spec.dry_run && summary.result == ReplayReason::Completed && has_plan {
+            return text::dry_run(replay.spec.operation(), words);
+        }
+        let mut out = text::result_line(summary);
+        out.extend(ResultView::of(replay, summary, words).as_ref().map(result_table));
         match self.length {
-            TextLength::Brief if is_as_planned && is_one_row => {
-                String::from_iter(view.as_ref().map(answer_line)) + &text::result_line(summary)
-            }
-            _ => text::summary(replay, summary, words),
+            TextLength::Whole => out + &text::figures(replay, summary, words),
+            TextLength::Brief => out + &further_counts(replay, summary, words),
         }
     }
 }
 
-/// The causes of the messages that have failed again. Empty without rows.
-pub(super) fn describe_new_failures(rows: &[CauseRow], words: BrokerWords) -> String {
-    if rows.is_empty() {
-        return String::new();
+/// The counts that the message of a result lacks.
+fn further_counts(replay: &DlqReplay, summary: &ReplaySummary, words: BrokerWords) -> String {
+    let mut out = String::new();
+    let counts =
+        [("Maybe twice", summary.duplicates_possible), ("Unaudited", summary.unaudited.unwrap_or_default())];
+    for (label, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
+        row(&mut out, label, &number(count));
     }
-    let shown = &rows[..rows.len().min(text::SHOWN)];
-    format!("\nFailed again\n{}", cause_table(shown, |_| Vec::new(), Timestamp::now(), words))
+    out + &text::unmovable_messages(replay, words)
 }
 
 /// Whether it returns counted, unchanged dead letters to their work queue.
@@ -124,7 +121,11 @@ fn brief_overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilit
         row(&mut out, "Replay", &clean(name));
     }
     let most = text::most(replay, plan);
-    let limit = if most < plan.matching { format!(", limited to {}", number(most)) } else { String::new() };
+    let limit = match most < plan.matching {
+        true if replay.message_limit() == Some(most) => format!(", limited to {}", number(most)),
+        true => format!(", but {} stay", number(plan.matching - most)),
+        false => String::new(),
+    };
     row(&mut out, "Selected", &format!("{} of {}{limit}", number(plan.matching), number(plan.in_queue)));
     row(&mut out, "Reaches", &text::routes(plan, capabilities.words));
     text::duration_row(&mut out, replay, plan, capabilities);
@@ -181,7 +182,7 @@ mod tests {
             CAUSE       MESSAGES  FIRST SEEN  LAST SEEN  ERROR
             kcrcrnbcxg        20  51 min ago  2 min ago  KeyError: 'currency'\u{1b}
 
-              ! warning: KeyOrder
+              ! warning: KeyOrder [KeyOrder]
             Completed: every selected message was moved
         "#]]
         .assert_eq(&(plan + &result));
@@ -191,7 +192,7 @@ mod tests {
     fn brief_plan_shows_a_derived_deadline() {
         let brief = ReplayText { length: TextLength::Brief, ..ReplayText::default() };
         let mut replay = finished_replay();
-        replay.spec.extend_deadline(std::time::Duration::from_secs(4_000));
+        replay.status.as_mut().unwrap().plan.as_mut().unwrap().expected_duration = "4000s".parse().ok();
         let plan = brief.plan(&replay, replay.plan().unwrap(), Capabilities::RABBITMQ);
         assert!(plan.contains("Deadline      3h"), "{plan}");
     }

@@ -25,12 +25,10 @@ use regex::Regex;
 use textwrap::WordSeparator;
 use textwrap::core::Word;
 
-use super::result_table::{answer_line, result_table};
 use super::settings::settings;
 use crate::actions::replay::cause_rows::planned_rows;
 use crate::actions::replay::edit_examples::describe_edit;
 use crate::actions::replay::replay_result::result_figures;
-use crate::actions::replay::result_view::ResultView;
 use crate::cli::render::cause_cells::cause_table;
 pub(in crate::cli) use crate::cli::render::escape::{clean, is_invisible, lines};
 use crate::cli::render::suggested_command::SuggestedCommand;
@@ -38,7 +36,7 @@ pub(in crate::cli) use crate::cli::render::units::number;
 use crate::cli::render::wrap::{WIDTH, at_spaces, fill};
 
 /// The maximum number of values in one section of the histogram.
-pub(super) const SHOWN: usize = 10;
+const SHOWN: usize = 10;
 
 /// The start of a wrapped line after the first.
 const INDENT: &str = "    ";
@@ -117,7 +115,7 @@ fn may_move_unseen(replay: &DlqReplay, plan: &ReplayPlan) -> bool {
     plan.has_unseen_messages() && replay.message_limit().is_none_or(|limit| limit > plan.matching)
 }
 
-/// An operation with its number of messages: `delete 5 messages permanently`.
+/// An operation with its number of messages: `delete 5 messages`.
 pub(in crate::cli) fn action(
     operation: ReplayOperation,
     messages: i64,
@@ -127,7 +125,6 @@ pub(in crate::cli) fn action(
     let noun = if messages == 1 { words.message } else { words.messages };
     let effect = match operation {
         ReplayOperation::Discard if capabilities.has_ledger => " without erasing anything",
-        ReplayOperation::Discard => " permanently",
         _ => "",
     };
     format!("{} {} {noun}{effect}", operation.verb(words), number(messages))
@@ -250,7 +247,7 @@ fn plan_at(
             &format!("{}, which consumers can't tell apart by their id", number(plan.colliding_ids)),
         );
     }
-    for (name, parts) in settings(&replay.spec, capabilities) {
+    for (name, parts) in settings(replay, capabilities) {
         for (index, part) in parts.iter().enumerate() {
             row(&mut out, if index == 0 { &name } else { "" }, &clean(part));
         }
@@ -335,12 +332,11 @@ pub(super) fn routes(plan: &ReplayPlan, words: BrokerWords) -> String {
 
 /// Counts of the selected messages by several properties, each with its most frequent values.
 fn histogram(out: &mut String, found: &Histogram, capabilities: Capabilities) {
-    if capabilities.kind != BrokerKind::Sqs {
-        buckets(out, "reason", &found.reasons, capabilities);
+    let reasons = (capabilities.kind != BrokerKind::Sqs).then_some(("reason", &found.reasons));
+    let others = [("error type", &found.error_types), ("origin", &found.origins), ("age", &found.ages)];
+    for (name, values) in reasons.into_iter().chain(others).filter(|(_, values)| values.len() > 1) {
+        buckets(out, name, values, capabilities);
     }
-    buckets(out, "error type", &found.error_types, capabilities);
-    buckets(out, "origin", &found.origins, capabilities);
-    buckets(out, "age", &found.ages, capabilities);
     for header in &found.headers {
         buckets(out, &format!("header {}", clean(&header.name)), &header.values, capabilities);
     }
@@ -383,7 +379,7 @@ pub(super) fn finding_lines(out: &mut String, found: &[StoredFinding], operation
         // A wrapped command can't be pasted.
         let message = clean(&finding.message);
         let (prose, command) = RemedyCommand::split_message(&message);
-        paragraph(out, mark, prose);
+        paragraph(out, mark, &format!("{prose} [{}]", clean(finding.code.as_str())));
         if let Some(command) = command {
             let _ = writeln!(out, "    {command}");
         }
@@ -470,15 +466,13 @@ pub(super) fn result_line(ended: &ReplaySummary) -> String {
     format!("{}: {}\n", ended.result, lines(&ended.message))
 }
 
-/// The result of a replay.
-pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: BrokerWords) -> String {
-    let view = ResultView::of(replay, ended, words);
-    let mut out = String::from_iter(view.as_ref().map(answer_line)) + &result_line(ended);
-    out.extend(view.as_ref().map(result_table));
+/// All counts of a result.
+pub(super) fn figures(replay: &DlqReplay, ended: &ReplaySummary, words: BrokerWords) -> String {
     let figures = result_figures(replay, ended, number, words);
     if figures.is_empty() {
-        return out;
+        return String::new();
     }
+    let mut out = "\n".to_owned();
     for figure in figures {
         row(&mut out, &figure.label, &number(figure.count));
         figure.details.iter().for_each(|detail| row(&mut out, "", &format!("- {}", detail)));
@@ -487,15 +481,19 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: 
     if let Some(count) = progress.map(|progress| progress.beyond_fence).filter(|count| *count > 0) {
         row(&mut out, "Newer", &format!("up to {}, which arrived after the start", number(count)));
     }
-    for message in progress.iter().flat_map(|progress| &progress.unmovable_messages) {
-        let _ =
-            writeln!(out, "can't be published again, and stays in the {}: {}", words.queue, clean(message));
-    }
+    out += &unmovable_messages(replay, words);
     if let Some(started) = &ended.started {
         let took = ended.finished.0.duration_since(started.0).as_millis();
         row(&mut out, "Took", &formatting::span(i64::try_from(took).unwrap_or(i64::MAX)));
     }
     out
+}
+
+pub(super) fn unmovable_messages(replay: &DlqReplay, words: BrokerWords) -> String {
+    let to_line = |message: &String| {
+        format!("can't be published again, and stays in the {}: {}\n", words.queue, clean(message))
+    };
+    replay.progress().into_iter().flat_map(|progress| &progress.unmovable_messages).map(to_line).collect()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use redrive_replay::plan::preflight::STAYING_FINDINGS;
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::field_phrase::FieldPhrase;
 use redrive_resources::{
-    AdmittedBy, DlqReplay, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time,
+    AdmittedBy, DlqReplay, ProgressOutcome, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time,
 };
 use redrive_topology::finding_code::FindingCode;
 use redrive_worker::plan;
@@ -252,7 +252,12 @@ pub(super) fn end_if_plan_decides(
         replay,
         words,
     );
-    end((ReplayReason::Completed, with_finding(&text, replay, FindingCode::ScanLimit)))
+    end_without_run(replay, &text)
+}
+
+fn end_without_run(replay: &DlqReplay, text: &str) -> Decision {
+    let judged = replay.judge(ProgressOutcome::new(ReplayReason::Completed, text));
+    end((judged.result, judged.message))
 }
 
 /// A replay does not end before `spec.notBefore`, as messages may arrive until then.
@@ -280,25 +285,9 @@ pub(super) fn end_if_nothing_is_selected(
             (plan.max_messages() == 0 && needs_allowance()).then_some((ReplayReason::PreflightFailed, text)),
         );
     }
-    if let Some(finding) = replay.finding(FindingCode::ScanLimit) {
-        return end((
-            ReplayReason::ScanLimitReached,
-            format!("no {} was selected, but {finding}", words.message),
-        ));
-    }
-    // The selected messages may be those that another reader hides.
-    if let Some(finding) = replay.finding(FindingCode::ReadIncomplete).filter(|_| facts.has_leased_reads()) {
-        return end((
-            ReplayReason::PreflightFailed,
-            format!("no {} was selected, but {finding}", words.message),
-        ));
-    }
-    let mistake =
-        replay.finding(FindingCode::NoSuchMessage).or_else(|| replay.finding(FindingCode::EditNotApplicable));
-    end_if(mistake.map(|finding| (ReplayReason::PreflightFailed, finding)))?;
     let text = describe_empty_selection(replay, pipeline, plan);
-    let text = STAYING_FINDINGS.iter().fold(text, |text, check| with_finding(&text, replay, *check));
-    end((ReplayReason::Completed, text))
+    let explanations = [FindingCode::MovedBefore].into_iter().chain(STAYING_FINDINGS);
+    end_without_run(replay, &explanations.fold(text, |text, code| with_finding(&text, replay, code)))
 }
 
 fn describe_empty_selection(replay: &DlqReplay, pipeline: &RetryPipeline, plan: &ReplayPlan) -> String {

@@ -42,7 +42,8 @@ pub(super) fn end_if_deleted(facts: &ReplayFacts) -> Decision {
 /// The outcome that the worker has reported takes precedence over every other end.
 pub(super) fn end_with_outcome(replay: &DlqReplay) -> Decision {
     let outcome = replay.status.as_ref().and_then(|status| status.progress.as_ref()?.outcome.as_ref());
-    end_if(outcome.map(|outcome| (outcome.result, &outcome.message)))
+    let judged = outcome.map(|outcome| replay.judge(outcome.clone()));
+    end_if(judged.map(|outcome| (outcome.result, outcome.message)))
 }
 
 /// Ends a replay whose target is no longer granted, or whose pipeline was deleted: the pipeline defines the connection
@@ -75,7 +76,7 @@ pub(super) fn await_edit_after_kills(facts: &ReplayFacts) -> Decision {
     // `spec.cancel` starts a worker too: only a worker can count the messages that the killed one has moved.
     step_if(Some(killed) != replay.metadata.generation, ReplayStep::Resume)?;
     let is_overdue =
-        replay.admission().is_some_and(|start| facts.since(&start.time) >= replay.spec.time_limit());
+        replay.admission().is_some_and(|start| facts.since(&start.time) >= replay.deadline().to_std());
     let text = format!(
         "the deadline has passed: create a new replay for the remaining {}",
         facts.capabilities().words.messages

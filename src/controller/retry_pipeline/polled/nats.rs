@@ -36,6 +36,10 @@ pub(super) async fn poll(
     }
     let blocker = to_blocker(&declared.blockers);
     next.take_over_hash = takeover::hash_after(object, blocker.is_none());
+    let unresolved_loss = declared.unresolved_loss().map(|finding| PollBlocker::Undeclared {
+        reason: PipelineReason::TerminatedMessagesLost,
+        message: finding.message.clone(),
+    });
     let mut health = unchecked(object.spec.broker.health_condition());
     match blocker {
         None => {
@@ -67,5 +71,6 @@ pub(super) async fn poll(
         polled.queues.push(to_numbers(QueuePurpose::Source, consumer, pending));
     }
     polled.queues.push(to_numbers(QueuePurpose::DeadLetter, &spec.queue, Some(counts.dead_letters)));
+    polled.blocker = polled.blocker.or(unresolved_loss);
     Ok(polled)
 }

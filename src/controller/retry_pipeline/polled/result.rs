@@ -61,7 +61,7 @@ pub(super) enum PollBlocker {
         "the dead-letter queue {0:?} has a redrive policy, so reads would move its messages: remove the policy, or correct deadLetter.name"
     )]
     UnsafeQueue(String),
-    /// A collector's streams can't match the spec.
+    /// A collector's streams can't match the spec, or would miss terminated messages.
     #[error("{message}")]
     Undeclared { reason: PipelineReason, message: String },
 }

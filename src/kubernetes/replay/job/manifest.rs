@@ -90,7 +90,7 @@ pub(super) fn manifest(
     stream: Option<&AuditAddress>,
 ) -> serde_json::Result<Job> {
     let name = name(replay);
-    let deadline = replay.spec.time_limit().as_secs();
+    let deadline = replay.deadline().to_std().as_secs();
     let labels =
         json!({LABEL_NAMESPACE: replay.namespace(), LABEL_NAME: replay.name_any(), LABEL_UID: replay.uid()});
     let directories =

@@ -166,7 +166,8 @@ impl Operator {
     async fn plan(&self, replay: &DlqReplay) -> TestReplay {
         let mut run = replay.to_settings(&self.pipeline).unwrap();
         run.withheld = self.withheld.clone();
-        run.recovery.old_undated = self.state.old_undated();
+        run.recovery.old_undated = None;
+        self.state.memory().apply_to(&mut run.recovery);
         loop {
             match TestReplay::plan_run(Arc::new(self.service.broker.clone()), run.clone()).await {
                 Err(error) if error.can_pass() => sleep(START_TIME).await,

@@ -67,6 +67,9 @@ impl Application {
                 broker.set_ttl(WORK_QUEUE, Duration::from_secs(ttl))
             }
         }
+        if scenario.drops_failures {
+            broker.remove_dead_letter_exchange(WORK_QUEUE);
+        }
         if scenario.has_offsets() {
             broker.count_offsets(WORK_QUEUE, 1);
         } else if scenario.has_statistics() {
@@ -291,6 +294,11 @@ impl Client {
         async move {
             let _worker = self.workers.acquire().await.unwrap();
             sleep(time / divisor).await;
+            if is_failing && scenario.drops_failures {
+                self.application.record.lock().unwrap().in_work.remove(&number);
+                held.iter().for_each(|held| drop(self.connection.drop_message(held)));
+                return;
+            }
             self.application.finish(message);
             if is_failing && !scenario.has_backoff && held.is_none() && slot.lock().unwrap().is_none() {
                 self.application.broker.report_late_failure(WORK_QUEUE);

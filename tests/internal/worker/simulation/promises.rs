@@ -17,11 +17,12 @@ const SAMPLE: i64 = 50;
 
 type Promise = (&'static str, fn(&SimulatedReplay) -> bool);
 
-const PROMISES: [Promise; 8] = [
+const PROMISES: [Promise; 9] = [
     ("a broken consumer gets at most twice the sample", broken_consumer_gets_few),
     ("a healthy consumer is not held up", healthy_consumer_is_not_held_up),
     ("the replay ends when the answer is known", ends_when_the_answer_is_known),
     ("the result says only what was seen", result_is_true),
+    ("success means that the job is done", success_is_true),
     ("each number of the table by cause is true", table_is_true),
     ("every wait names its end, and only a problem is a pause", waits_are_explained),
     ("no message is lost", |run| run.lost.is_empty()),
@@ -77,6 +78,12 @@ fn result_is_true(run: &SimulatedReplay) -> bool {
     returned <= run.failed()
         && (returned == 0 || run.says(ERROR_TYPE))
         && (!run.says("none failed again") || has_all_succeeded)
+}
+
+fn success_is_true(run: &SimulatedReplay) -> bool {
+    let has_moved_all = run.progress.gone() == i64::from(run.scenario.dead_letters);
+    run.outcome.result != ReplayReason::Completed
+        || has_moved_all && run.lost.is_empty() && run.progress.returned.unwrap_or_default() == 0
 }
 
 fn table_is_true(run: &SimulatedReplay) -> bool {
@@ -209,6 +216,46 @@ fn late_statistics_hold_up_only_a_consumer_that_can_take_a_whole_sample(
     });
     let waited = run.took - run.idled - Duration::from_secs(10);
     assert_eq!(waited > STATISTICS_INTERVAL, is_held_up, "{run}");
+}
+
+#[rstest]
+fn rejections_that_the_target_drops_stop_the_replay(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Joint, Mode::Recovery)] mode: Mode,
+    #[values(OtherMessages::None, OtherMessages::Live)] others: OtherMessages,
+) {
+    let run = SimulatedReplay::run(Scenario {
+        drops_failures: true,
+        others,
+        evidence: Evidence::Statistics(5),
+        ..Scenario::quiet(mode, Failures::All)
+    });
+    assert!(run.outcome.result == ReplayReason::Stopped && run.lost.len() as i64 <= 2 * SAMPLE, "{run}");
+}
+
+#[rstest]
+fn target_that_drops_rejections_needs_every_acknowledgement_for_a_success(
+    #[values(Mode::Plain, Mode::Adaptive, Mode::Joint, Mode::Recovery)] mode: Mode,
+    #[values(Failures::None, Failures::OnePercent)] failures: Failures,
+    #[values(OtherMessages::None, OtherMessages::Live)] others: OtherMessages,
+) {
+    let run = SimulatedReplay::run(Scenario {
+        drops_failures: true,
+        others,
+        evidence: Evidence::Statistics(5),
+        ..Scenario::quiet(mode, failures)
+    });
+    assert_eq!(run.outcome.result == ReplayReason::Completed, run.lost.is_empty(), "{run}");
+}
+
+#[rstest]
+fn purge_of_the_target_is_no_success(#[values(Mode::Plain, Mode::Joint)] mode: Mode) {
+    let run = SimulatedReplay::run(Scenario {
+        dead_letters: 40,
+        job: Duration::from_secs(1),
+        disturbance: Disturbance::Purge,
+        ..Scenario::quiet(mode, Failures::None)
+    });
+    assert_eq!(run.outcome.result, ReplayReason::CompletedWithFailures, "{run}");
 }
 
 fn behind_backlog(mode: Mode, failures: Failures) -> Scenario {

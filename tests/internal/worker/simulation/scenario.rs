@@ -100,6 +100,8 @@ pub(super) struct Scenario {
     pub(super) failures: Failures,
     /// Whether a failed message passes the application's delay queue once.
     pub(super) has_backoff: bool,
+    /// Whether a consumer rejects a failed message instead of publishing it, and the target drops it.
+    pub(super) drops_failures: bool,
     pub(super) backlog: u32,
     pub(super) others: OtherMessages,
     pub(super) limit: TargetLimit,
@@ -135,6 +137,7 @@ impl Scenario {
             prefetch: 1,
             failures,
             has_backoff: false,
+            drops_failures: false,
             backlog: 0,
             others: OtherMessages::None,
             limit: TargetLimit::None,

@@ -28,7 +28,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use redrive_dead_letter::nats::format::ConsumerName;
-use redrive_dead_letter::nats::format::desired::{StreamRole, captures_republished, keeps_terminated};
+use redrive_dead_letter::nats::format::desired::{
+    StreamRole, captures_republished, keeps_terminated, never_terminates,
+};
 use redrive_replay::nats::ledger::bound_missed;
 use redrive_replay::nats::losses::{
     KeepTerminated, check_size, check_version, loss_findings, weigh_by_losses,
@@ -96,7 +98,7 @@ async fn read_plan(
     spec: &CollectorSpec,
 ) -> Result<StreamChanges, BrokerError> {
     let mut plan = StreamChanges::read(streams, snapshot, spec).await?;
-    if spec.keep_terminated {
+    if spec.keep_terminated == Some(true) {
         plan.comparison.findings.extend(check_backlog(streams, snapshot).await);
     }
     Ok(plan)
@@ -262,7 +264,10 @@ impl DeadLetterCollector for NatsCollector {
                 Ok(_) if snapshot.stream(StreamRole::Advisories).is_some_and(keeps_terminated) => {
                     KeepTerminated::Interrupted
                 }
-                _ => KeepTerminated::Off,
+                _ if snapshot.stream(StreamRole::Advisories).is_some_and(never_terminates) => {
+                    KeepTerminated::Off
+                }
+                _ => KeepTerminated::Unset,
             };
             let mut findings = loss_findings(&name, &source.config, &consumer.config, keep);
             if matches!(keep, KeepTerminated::Off) && snapshot.marked(StreamRole::Ledger).is_ok() {

@@ -4,7 +4,7 @@ use redrive_dead_letter::nats::format::desired::{
     DesiredStreams, StreamRole, differing_settings, disconnect_recent, immutable_setting, stream_names,
 };
 use redrive_dead_letter::nats::format::{StreamConfig, StreamInfo, StreamRetention};
-use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
+use redrive_replay::nats::losses::{check_ack_policy, check_version, loss_findings, weigh_by_losses};
 use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
@@ -21,6 +21,12 @@ pub(crate) struct StreamChanges {
     pub configs: Vec<StreamConfig>,
 }
 
+/// A stream with the retention `Limits` keeps terminated messages itself.
+fn needs_recent_stream(snapshot: &StreamsSnapshot, spec: &CollectorSpec) -> bool {
+    spec.keep_terminated == Some(true)
+        && snapshot.source.as_ref().is_none_or(|source| source.config.retention != StreamRetention::Limits)
+}
+
 impl StreamChanges {
     pub(crate) async fn read(
         streams: PipelineStreams<'_>,
@@ -30,11 +36,7 @@ impl StreamChanges {
         let name = streams.name;
         let mut plan = Self::default();
         let comparison = &mut plan.comparison;
-        let keeps_recent = spec.keep_terminated
-            && snapshot
-                .source
-                .as_ref()
-                .is_none_or(|source| source.config.retention != StreamRetention::Limits);
+        let keeps_recent = needs_recent_stream(snapshot, spec);
         comparison.streams = stream_names(name, keeps_recent);
         comparison.blockers.extend(check_owner(snapshot, spec));
         let (Some(source), Some(consumer)) = (&snapshot.source, &snapshot.consumer) else {
@@ -43,8 +45,12 @@ impl StreamChanges {
         };
         let consumer = &consumer.config;
         let capturing = find_capturing_streams(streams, snapshot).await?;
-        let keep = if spec.keep_terminated { KeepTerminated::On } else { KeepTerminated::Off };
-        comparison.findings = loss_findings(name, &source.config, consumer, keep);
+        let never_terminates = spec.keep_terminated == Some(false);
+        comparison.findings = loss_findings(name, &source.config, consumer, spec.keep_terminated.into());
+        if never_terminates {
+            let lost = snapshot.last_entry.totals.count_gone().at_least();
+            weigh_by_losses(&mut comparison.findings, &source.config, lost);
+        }
         comparison.findings.extend(check_version(name, &source.config, streams.client.version().await?));
         comparison.blockers.extend(check_ack_policy(name, consumer));
         comparison.blockers.extend(capturing.iter().find_map(check_capturing_stream));
@@ -59,6 +65,7 @@ impl StreamChanges {
             replay_subject,
             source,
             keeps_recent,
+            never_terminates,
             capturing: &capturing,
             ledger: snapshot.stream(StreamRole::Ledger),
         };

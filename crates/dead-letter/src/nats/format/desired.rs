@@ -21,6 +21,8 @@ pub const QUEUE_KEY: &str = "redrive.dev/queue";
 pub const REPLAY_SUBJECT_KEY: &str = "redrive.dev/replay-subject";
 /// Only in the metadata of the advisory stream.
 const KEEP_TERMINATED_KEY: &str = "redrive.dev/keep-terminated";
+/// Only in the metadata of the advisory stream, with `keepTerminated: false`.
+const NEVER_TERMINATES_KEY: &str = "redrive.dev/never-terminates";
 /// The marker of the stream of recent messages.
 pub const SHARED_OWNER: &str = "shared";
 
@@ -94,6 +96,8 @@ pub struct DesiredStreams<'a> {
     pub replay_subject: Option<&'a str>,
     pub source: &'a StreamInfo,
     pub keeps_recent: bool,
+    /// Whether the pipeline states that its consumer terminates no messages.
+    pub never_terminates: bool,
     /// Other streams that capture advisories of the consumer. The server allows one stream for each subject.
     pub capturing: &'a [StreamInfo],
     /// The existing ledger. The server has chosen its duplicate window, which therefore shows a lower limit.
@@ -151,10 +155,14 @@ impl DesiredStreams<'_> {
     }
 
     fn capture_advisories(&self, config: &mut StreamConfig, earlier_sources: &[StreamSource]) {
-        if self.keeps_recent {
-            config.metadata.insert(KEEP_TERMINATED_KEY.to_owned(), "true".to_owned());
-        } else {
-            config.metadata.remove(KEEP_TERMINATED_KEY);
+        for (key, is_set) in
+            [(KEEP_TERMINATED_KEY, self.keeps_recent), (NEVER_TERMINATES_KEY, self.never_terminates)]
+        {
+            if is_set {
+                config.metadata.insert(key.to_owned(), "true".to_owned());
+            } else {
+                config.metadata.remove(key);
+            }
         }
         config.subjects = vec![forwarding_subject(self.name)];
         for subject in self.name.advisory_subjects() {
@@ -243,6 +251,11 @@ pub fn disconnect_recent(name: &ConsumerName, recent: &StreamConfig) -> StreamCo
         max_age: if recent.max_bytes > 0 { 0 } else { recent.max_age },
         ..recent.clone()
     }
+}
+
+/// Whether the pipeline of this advisory stream has `keepTerminated: false`.
+pub fn never_terminates(advisories: &StreamInfo) -> bool {
+    advisories.config.metadata.contains_key(NEVER_TERMINATES_KEY)
 }
 
 /// Whether the pipeline of this advisory stream has `keepTerminated`.

@@ -234,6 +234,7 @@ fn partition_without_a_commit_gets_a_warning_only_if_the_replay_does_not_wait_fo
 #[case("orders-eu-dlq", RouteRole::DeadLetter, "")]
 #[case("orders-retry", RouteRole::Retry, "orders")]
 #[case("orders-retry-1000-1", RouteRole::Retry, "orders")]
+#[case("orders-mail_retry-1000", RouteRole::Retry, "orders")]
 #[case("orders-retry-policy", RouteRole::Other, "")]
 #[case("orders-failed", RouteRole::Other, "")]
 #[case("orders-deadline", RouteRole::Other, "")]
@@ -253,6 +254,7 @@ fn name_shows_the_role_and_the_work_topic(
 #[case::retry_topic("payment-retry-1000", None, &[2_000])]
 #[case::other_separator("mail.retry.10", None, &[20])]
 #[case::replay_topic("payment-replays", Some("payment"), &[1_000, 2_000])]
+#[case::suffix_of_a_group("orders", None, &[3_000])]
 #[case::other_work_topic("mail", Some("payment"), &[10, 20, 1_000, 2_000])]
 fn retry_topics_are_those_of_the_target_and_of_its_work_topic(
     #[case] target: &str,
@@ -263,6 +265,10 @@ fn retry_topics_are_those_of_the_target_and_of_its_work_topic(
         "mail",
         "mail.retry.10",
         "mail.retry.20",
+        "orders",
+        "orders-eu",
+        "orders-eu-retry-4000",
+        "orders-mail_retry-3000",
         "payment",
         "payment-replays",
         "payment-retry-1000",

@@ -6,7 +6,6 @@ use redrive_topology::finding_code::FindingCode;
 
 use super::super::counts::SelectionCounts;
 use super::{PlannedRead, RequestedRun, describe_superseded};
-use crate::selection::classifier::UnjudgedMessages;
 use crate::settings::KeptReason;
 use crate::settings::setting_names::{NamedSetting, SettingNames};
 
@@ -159,13 +158,6 @@ fn check_compatibility(
     for ((name, why), count) in &counts.incompatible {
         warn(found, check, *count, &format!("({name}) {}: {result}", why.explanation()), words);
     }
-    warn(
-        found,
-        FindingCode::Amqp10Messages,
-        counts.amqp10,
-        "come from AMQP 1.0 clients, and lose fields that Redrive can't see, such as the subject: compare the list in docs/reference/replays.md with what your consumers read",
-        words,
-    );
 }
 
 fn check_edit(counts: &SelectionCounts, found: &mut Vec<Finding>, words: BrokerWords) {
@@ -233,27 +225,6 @@ fn check_unselected(
             work_queue = words.work_queue
         ),
     );
-    check_unmatched(counts, names, found, words);
-}
-
-fn check_unmatched(
-    counts: &SelectionCounts,
-    names: SettingNames,
-    found: &mut Vec<Finding>,
-    words: BrokerWords,
-) {
-    let mut count = |check, count, message: &str| warn(found, check, count, message, words);
-    // Without a cluster, the plan lists the fingerprints of its parts.
-    let list = if names == SettingNames::Fields { "select.fingerprints" } else { "the plan" };
-    count(
-        FindingCode::NoSuchMessage,
-        counts.missing_fingerprints,
-        &format!(
-            "of {list} were not found in the {queue}: a {message} gets a new fingerprint when it moves or fails again",
-            message = words.message,
-            queue = words.queue
-        ),
-    );
     let expression = names.name(NamedSetting::EXPRESSION);
     let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
     count(
@@ -261,18 +232,6 @@ fn check_unmatched(
         counts.unjudged.failed,
         &format!("make {expression} fail and are not selected; the first error: {error}"),
     );
-    check_causes(counts, found, words);
-}
-
-fn check_causes(counts: &SelectionCounts, found: &mut Vec<Finding>, words: BrokerWords) {
-    let is_unexplained = counts.unjudged == UnjudgedMessages::default()
-        && !counts.left.keys().any(|why| {
-            matches!(why, KeptReason::OtherQueue | KeptReason::Superseded | KeptReason::EditNotApplicable(_))
-        });
-    if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
-        let message = format!("no {} matches select.causes and the other selectors", words.message);
-        found.push(Finding::warning(FindingCode::NoSuchCause, message));
-    }
 }
 
 fn describe_unknown_age(names: SettingNames) -> String {

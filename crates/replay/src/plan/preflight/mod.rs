@@ -28,17 +28,8 @@ pub const UNKNOWN_FINDINGS: [FindingCode; 3] =
     [FindingCode::TargetSettingsUnknown, FindingCode::TargetGroupsUnknown, FindingCode::PartitionUnknown];
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
-pub const STAYING_FINDINGS: [FindingCode; 9] = [
-    FindingCode::OutdatedHeld,
-    FindingCode::GroupBlocked,
-    FindingCode::EditNotApplicable,
-    FindingCode::Superseded,
-    FindingCode::Incompatible,
-    FindingCode::OtherQueues,
-    FindingCode::UnknownQueue,
-    FindingCode::NoSuchCause,
-    FindingCode::NoSuchMessage,
-];
+pub const STAYING_FINDINGS: [FindingCode; 4] =
+    [FindingCode::OutdatedHeld, FindingCode::Superseded, FindingCode::Incompatible, FindingCode::OtherQueues];
 
 /// Follows the words "some messages".
 pub fn describe_superseded(words: BrokerWords) -> String {

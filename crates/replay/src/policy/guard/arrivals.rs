@@ -1,5 +1,6 @@
 //! The new dead letters of any origin, across the passes of a run.
 
+use crate::evidence::Evidence;
 use crate::policy::TargetReport;
 use crate::results::replay_guard::DepthCheck;
 
@@ -9,6 +10,7 @@ pub(super) struct DeadLetterArrivals {
     this_pass: u64,
     elsewhere: u64,
     last_uncollected: Option<u64>,
+    rejected: u64,
     /// The failures that no read can identify.
     pub(super) uncollected: u64,
 }
@@ -26,9 +28,10 @@ impl DeadLetterArrivals {
         self.this_pass = self.this_pass.max(check.arrivals());
     }
 
-    /// `elsewhere` are the new dead letters outside the replayed queue.
-    pub(super) fn record_target(&mut self, report: &TargetReport, elsewhere: u64) {
-        self.elsewhere = elsewhere;
+    pub(super) fn record_target(&mut self, report: &TargetReport, evidence: &Evidence) {
+        self.elsewhere = evidence.elsewhere.arrivals();
+        let rejected = evidence.consumers().rejected();
+        self.uncollected += rejected.saturating_sub(std::mem::replace(&mut self.rejected, rejected));
         if let Some(current) = report.observation.as_ref().and_then(|observation| observation.uncollected) {
             let last = self.last_uncollected.replace(current).unwrap_or(current);
             self.uncollected += current.saturating_sub(last);

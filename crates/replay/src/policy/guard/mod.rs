@@ -310,7 +310,7 @@ impl Policy for FailureGuard {
             Notice::Checked { depth, report, finished, .. } => {
                 let waits = situation.facts.is_observed && situation.controls.guard.waits_for_evidence();
                 self.finished = waits.then_some(finished);
-                self.arrivals.record_target(report, situation.evidence.elsewhere.arrivals());
+                self.arrivals.record_target(report, situation.evidence);
                 self.on_checked(depth, situation);
             }
             Notice::PassEnded(end) => self.end_pass(end, situation),

@@ -92,7 +92,7 @@ impl RemainingCauses {
             _ => format!("{untested} causes were not tested"),
         };
         let why = match (tested, untested, is_failing) {
-            (_, 0, true) => format!("the remaining {} have causes that still fail", words.messages),
+            (_, 0, true) => "some causes still fail".to_owned(),
             (_, 0, false) => {
                 format!(
                     "the remaining {messages} have causes whose test {messages} have shown no success",

@@ -175,7 +175,7 @@ fn causes_that_share_the_last_group_are_counted_one_by_one() {
 }
 
 #[rstest]
-#[case(4, 0, true, "the remaining messages have causes that still fail: repair")]
+#[case(4, 0, true, "some causes still fail: repair")]
 #[case(4, 0, false, "the remaining messages have causes whose test messages have shown no success: repair")]
 #[case(20, 1, true, "20 causes still fail, and 1 cause was not tested: create a new replay")]
 #[case(1, 2, false, "1 cause has shown no success, and 2 causes were not tested: create a new replay")]

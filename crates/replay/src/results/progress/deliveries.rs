@@ -12,8 +12,8 @@ use redrive_dead_letter::time::TimestampExt;
 use super::position::QueuePosition;
 use super::time_series::TimeSeries;
 
-/// The counter includes a delivery after this time, even if two collections are missed.
-const MAX_COUNTER_DELAY: Duration = Duration::from_secs(15);
+/// The counter includes a delivery after this time, even on a broker that collects its statistics once a minute.
+pub(super) const MAX_COUNTER_DELAY: Duration = Duration::from_secs(70);
 
 #[derive(Debug, Default)]
 pub(super) struct DeliveryCheck {

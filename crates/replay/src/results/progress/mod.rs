@@ -6,6 +6,7 @@
 mod deliveries;
 mod position;
 mod queue;
+mod rejections;
 #[cfg(test)]
 mod tests;
 mod time_series;
@@ -19,6 +20,7 @@ use self::deliveries::DeliveryCheck;
 pub use self::position::{EvidenceGrade, LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use self::queue::QueueProgress;
 pub use self::queue::{FinishedMessages, MAX_JOB_TIME};
+use self::rejections::RejectionCheck;
 use self::time_series::TimeSeries;
 use crate::settings::thresholds::TEST_MESSAGES;
 
@@ -133,6 +135,9 @@ pub struct ConsumerProgress {
     /// When `finished` last rose.
     finished_at: Timestamp,
     deliveries: DeliveryCheck,
+    rejections: RejectionCheck,
+    /// Whether the target drops the messages that its consumers reject.
+    drops_rejections: bool,
 }
 
 impl ConsumerProgress {
@@ -141,6 +146,8 @@ impl ConsumerProgress {
         Self {
             finished_at: Timestamp::UNIX_EPOCH,
             deliveries: DeliveryCheck::new(&before.target),
+            rejections: RejectionCheck::new(&before.target),
+            drops_rejections: false,
             retries: RetryDepths::new(before.retrying()),
             last_attempt: QueueProgress::new(before.target.clone(), Duration::ZERO),
             target: QueueProgress::new(before.target, failure_time.duration()),
@@ -197,6 +204,15 @@ impl ConsumerProgress {
         self.deliveries.undelivered
     }
 
+    pub fn set_drops_rejections(&mut self, drops_rejections: bool) {
+        self.drops_rejections = drops_rejections;
+    }
+
+    /// A lower bound for the messages that consumers have rejected, and the target has dropped.
+    pub fn rejected(&self) -> u64 {
+        self.rejections.rejected
+    }
+
     /// Whether [`Self::undelivered`] can still rise because of the messages that count as finished.
     pub fn awaits_deliveries(&self) -> bool {
         self.deliveries.awaits_counter(self.finished_at)
@@ -247,7 +263,7 @@ impl ConsumerProgress {
         self.growth.record(self.last_growth, now);
         self.past_first_attempt = self.tried_before(TRANSIT_TIME, now).presumed;
 
-        let FinishedMessages { certain, presumed } = match self.failure_time {
+        let left = match self.failure_time {
             FailureTime::Stated(time) => self.tried_before(time + TRANSIT_TIME, now),
             FailureTime::InQueues(time) if sample.retry_queues.iter().any(QueuePosition::is_hidden) => {
                 FinishedMessages { certain: 0, ..self.tried_before(time + TRANSIT_TIME, now) }
@@ -257,6 +273,8 @@ impl ConsumerProgress {
             }
             FailureTime::InQueues(time) => self.count_past_retries(sample, time, now),
         };
+        let FinishedMessages { certain, presumed } =
+            if self.drops_rejections { self.rejections.record(left, &sample.target, now) } else { left };
         if presumed.max(certain) > self.finished.presumed {
             self.finished_at = now;
         }

@@ -25,6 +25,8 @@ pub struct QueuePosition {
     pub has_priorities: bool,
     /// The counter of all deliveries, including repeated ones. It is late, can restart, and can be missing.
     pub deliveries: Option<u64>,
+    /// The first deliveries minus the acknowledgements, both since the counters began. It is as late as `deliveries`.
+    pub unacknowledged_deliveries: Option<i64>,
     /// The moved messages that are known to be dead letters again. That holds at any grade.
     pub returned: u64,
 }

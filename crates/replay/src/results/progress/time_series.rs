@@ -33,6 +33,12 @@ impl TimeSeries {
         self.0.range(first..).map(|(_, value)| *value).max().unwrap_or_default()
     }
 
+    /// The lowest value from `age` ago until now, or 0 if it was not recorded for that long.
+    pub(super) fn lowest(&self, age: Duration, now: Timestamp) -> u64 {
+        let values = self.index_at(age, now).map(|first| self.0.range(first..).map(|(_, value)| *value));
+        values.and_then(Iterator::min).unwrap_or_default()
+    }
+
     fn index_at(&self, age: Duration, now: Timestamp) -> Option<usize> {
         let moment = now.minus(age);
         self.0.partition_point(|(time, _)| *time <= moment).checked_sub(1)

@@ -16,9 +16,8 @@ use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
 use redrive_dead_letter::time::from_epoch_millis;
 use redrive_replay::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use redrive_replay::inspection::search::{SearchableText, TextSearch};
-use redrive_replay::results::returns::{
-    EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey,
-};
+use redrive_replay::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria};
+use redrive_replay::return_key::ReturnKey;
 use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::selection::expression::Expression;
 use redrive_replay::settings::RunFence;

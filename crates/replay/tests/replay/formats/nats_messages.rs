@@ -14,9 +14,8 @@ use redrive_dead_letter::rewrite::Wire;
 use redrive_dead_letter::rewriting::{FailureHandling, Rewriting};
 use redrive_dead_letter::{origin, relocate};
 use redrive_replay::inspection::export::{ExportReader, ExportRules, ExportedMessage};
-use redrive_replay::results::returns::{
-    EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey,
-};
+use redrive_replay::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria};
+use redrive_replay::return_key::ReturnKey;
 use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 use redrive_replay::selection::{CompiledSelection, Criteria, SelectionAnswer};
 use redrive_replay::settings::{KeptReason, MessageDecision, ReplayTarget, RunFence};

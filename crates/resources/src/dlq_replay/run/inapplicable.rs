@@ -5,6 +5,7 @@ use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_topology::validate::Problem;
 
 use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
+use crate::OutdatedRecords;
 
 impl DlqReplaySpec {
     pub fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {
@@ -38,13 +39,14 @@ impl DlqReplaySpec {
     }
 
     pub(super) fn problem_with_outdated(&self, broker: Capabilities) -> Option<Problem> {
-        self.select.as_ref()?.outdated.filter(|_| broker.kind != BrokerKind::Kafka)?;
-        let product = broker.words.product;
+        let why = match (self.select.as_ref()?.outdated?, broker.kind) {
+            (_, BrokerKind::Kafka) | (OutdatedRecords::Include, BrokerKind::Sqs) => return None,
+            (_, BrokerKind::Sqs) => "it keeps no history of a group: write Include, or leave it out",
+            _ => "it keeps no history of a key: leave it out",
+        };
         Some(Problem {
             field: "select.outdated".to_owned(),
-            message: format!(
-                "this does not apply to {product}, because it keeps no history of a key: leave it out"
-            ),
+            message: format!("this does not apply to {}, because {why}", broker.words.product),
         })
     }
 }

@@ -38,7 +38,9 @@ impl DlqReplaySpec {
         let mut problems = Vec::new();
         let found = &mut problems;
         let pace = self.pace.clone().unwrap_or_default();
-        let Pace { messages_per_second, batch, pause_between_batches, ramp, window } = pace;
+        let batch = pace.batch_or_default();
+        let window = pace.window_or_default();
+        let Pace { messages_per_second, pause_between_batches, ramp, .. } = pace;
         let most = policy.resolved().max_rate;
         let rate = messages_per_second.unwrap_or(DEFAULT_RATE.min(most));
         if rate > most {
@@ -52,10 +54,10 @@ impl DlqReplaySpec {
         }
         let pace = replay::RunPace {
             per_second: within(found, "pace.messagesPerSecond", rate, 1, MAX_RATE),
-            batch: within(found, "pace.batch", batch.unwrap_or(DEFAULT_BATCH), 1, 100_000),
+            batch: within(found, "pace.batch", batch, 1, 100_000),
             pause: pause_between_batches.map_or(std::time::Duration::ZERO, Duration::to_std),
             ramp: ramp.map(|ramp| to_ramp(&ramp, rate, names, found)),
-            window: within(found, "pace.window", window.unwrap_or(DEFAULT_WINDOW), 1, 10_000),
+            window: within(found, "pace.window", window, 1, 10_000),
         };
         if problems.is_empty() { Ok(pace) } else { Err(problems) }
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use redrive_dead_letter::message::Message;
 use redrive_replay::engine::{MessageAction, Tag};
-use redrive_replay::results::returns::ReturnKey;
+use redrive_replay::return_key::ReturnKey;
 use redrive_replay::selection::message_groups::{BlockedGroups, GroupKey};
 use redrive_replay::settings::{KeptReason, RunFence};
 

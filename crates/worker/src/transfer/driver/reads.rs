@@ -127,6 +127,7 @@ async fn check_target(
     Ok(CheckedTarget {
         report,
         loses_failures: exits.loses_failures(),
+        drops_rejections: exits.drops_rejections(),
         needs_progress: exits.paces_expiry(),
         other_queues,
     })

@@ -6,11 +6,11 @@ use redrive_resources::{DlqReplay, ReplayOperation, ReplaySummary};
 use super::joint_progress::JointProgress;
 use crate::actions::access::readable_queue::ReadableQueue;
 use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
-use crate::actions::replay::direct_replay::{DirectReplay, PartObserver, request_name};
+use crate::actions::replay::direct_replay::{DirectReplay, PartObserver};
 use crate::actions::replay::result_view::ResultView;
 use crate::cli::commands::replay::follow::Screen;
 use crate::cli::commands::replay::result_table::{answer_line, result_table};
-use crate::cli::commands::replay::short_text::{ReplayText, TextLength};
+use crate::cli::commands::replay::short_text::ReplayText;
 use crate::cli::commands::replay::{ReplayArguments, text};
 use crate::cli::{CommandOutcome, print};
 
@@ -27,8 +27,6 @@ pub(super) struct PartPrinter<'a> {
     pub(super) has_started: bool,
     /// The target and the result of each part that has not completed.
     pub(super) incomplete: Vec<String>,
-    /// The names of the parts whose messages have failed again.
-    pub(super) with_failures: Vec<String>,
 }
 
 impl<'a> PartPrinter<'a> {
@@ -46,7 +44,6 @@ impl<'a> PartPrinter<'a> {
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
             has_started: false,
             incomplete: Vec::new(),
-            with_failures: Vec::new(),
         }
     }
 
@@ -55,7 +52,7 @@ impl<'a> PartPrinter<'a> {
         let words = self.direct.capabilities().words;
         if let Some(view) = ResultView::of_parts(&self.parts, words) {
             let heading = format!("\nAll {} {}\n", self.parts.len(), words.work_queues);
-            let sum = heading + &answer_line(&view) + result_table(&view).trim_end() + "\n";
+            let sum = heading + &answer_line(&view) + &result_table(&view);
             print(&text::wrap_for(&std::io::stdout(), sum));
         }
     }
@@ -123,7 +120,6 @@ impl PartObserver for PartPrinter<'_> {
         self.parts[index] = replay.clone();
         self.parts[index].status.get_or_insert_default().summary = Some(summary.clone());
         self.has_started |= CommandOutcome::of_replay(summary.result) != CommandOutcome::Refused;
-        self.with_failures.extend((summary.returned > Some(0)).then(|| request_name(replay)));
         let shown = ReplayText { length: self.arguments.text_length(), ..ReplayText::default() };
         print(&text::wrap_for(&std::io::stdout(), shown.result(replay, &summary, words)));
         if capabilities.has_ledger && replay.spec.operation() == ReplayOperation::Discard {
@@ -145,16 +141,11 @@ impl PartObserver for PartPrinter<'_> {
             }
             let restore =
                 self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);
-            print(&match shown.length {
-                _ if has_returns => {
+            print(&match has_returns {
+                true => {
                     format!("If {} were lost, only that file has them. To restore all:\n", words.messages)
                 }
-                TextLength::Brief => "To restore the originals:\n".to_owned(),
-                TextLength::Whole => format!(
-                    "The originals are in {}. To put them back into the {}:\n",
-                    text::clean(&file),
-                    words.queue
-                ),
+                false => "To restore the originals:\n".to_owned(),
             });
             print(&restore.to_block());
         } else if !self.arguments.direct.no_archive {

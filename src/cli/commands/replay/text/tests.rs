@@ -11,6 +11,10 @@ use serde_json::{Value, json};
 use super::*;
 use crate::cli::commands::replay::short_text::{ReplayText, TextLength};
 
+fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: BrokerWords) -> String {
+    ReplayText { length: TextLength::Whole, ..ReplayText::default() }.result(replay, ended, words)
+}
+
 /// Compares with a file below `tests/golden/replay`, or writes it.
 fn assert_golden(name: &str, found: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/replay").join(name);

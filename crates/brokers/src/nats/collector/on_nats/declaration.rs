@@ -118,7 +118,7 @@ async fn declare_neighbour(stream: &CollectedStream, keep_terminated: bool) -> C
     let spec = CollectorSpec {
         queue: "S/d".to_owned(),
         owner: "cluster/shop/other".to_owned(),
-        keep_terminated,
+        keep_terminated: Some(keep_terminated),
         ..CollectorSpec::default()
     };
     let neighbour = CollectedStream { nats: stream.nats.clone(), spec };
@@ -197,7 +197,7 @@ async fn drift_of_the_recent_messages_is_reported_and_repaired() {
 async fn recent_messages_are_collected_before_their_stream_is_removed() {
     let mut stream = CollectedStream::declared("interest", true).await;
     stream.fail(&["a"], Answer::term("")).await;
-    stream.spec.keep_terminated = false;
+    stream.spec.keep_terminated = Some(false);
     assert_eq!(stream.declare().await.changes[2].to_string(), format!("delete stream {RECENT}"));
     assert_eq!(stream.dead_letters().await, ["a"]);
 }

@@ -41,7 +41,7 @@ impl CollectedStream {
 
     pub(super) async fn declared(retention: &str, keep_terminated: bool) -> Self {
         let mut stream = Self::undeclared(Nats::start().await, json!({"retention": retention})).await;
-        stream.spec.keep_terminated = keep_terminated;
+        stream.spec.keep_terminated = Some(keep_terminated);
         assert_eq!(stream.declare().await.blockers, []);
         stream
     }

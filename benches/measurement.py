@@ -34,15 +34,15 @@ def read_machine_cpu_seconds() -> float:
     return (user + nice + system + interrupts + soft_interrupts) / os.sysconf("SC_CLK_TCK")
 
 
-def measure(command: list[str], output: int = subprocess.DEVNULL) -> Measurement:
+def measure(command: list[str], output: int = subprocess.DEVNULL, exit_code: int = 0) -> Measurement:
     with tempfile.TemporaryDirectory() as directory:
         timed = ["/usr/bin/time", "--format=%e %U %S %M", "--output=usage", *command]
         before = read_machine_cpu_seconds()
         ended = subprocess.run(timed, cwd=directory, stdout=output, stderr=subprocess.PIPE, text=True)
         machine_cpu_seconds = read_machine_cpu_seconds() - before
-        if ended.returncode:
+        if ended.returncode != exit_code:
             sys.exit(f"{' '.join(command)} has ended with {ended.returncode}:\n{ended.stderr[-2000:]}")
-        seconds, user, system, peak_kib = map(float, Path(directory, "usage").read_text().split())
+        seconds, user, system, peak_kib = map(float, Path(directory, "usage").read_text().split()[-4:])
     return Measurement(seconds, user + system, peak_kib / 1024, machine_cpu_seconds)
 
 

@@ -20,6 +20,9 @@ from benches.kafka.topics import (
 )
 from benches.measurement import Measurement, measure
 
+# The exit code of a dry run that holds outdated records.
+RECORDS_STAY = 3
+
 
 @contextmanager
 def filled_topic(binary: str, count: int) -> Iterator[Redrive]:
@@ -82,7 +85,7 @@ def compare_growth(binary: str, count: int) -> Comparison:
 def measure_plan(redrive: Redrive, expected: str) -> Measurement:
     command = [redrive.binary, "replay", *redrive.source_flags, *WITHOUT_GUARD, "--dry-run"]
     with tempfile.TemporaryFile("w+") as output:
-        measurement = measure(command, output.fileno())
+        measurement = measure(command, output.fileno(), RECORDS_STAY)
         output.seek(0)
         plan = " ".join(output.read().split())
     if expected not in plan or "it is unknown whether" in plan:

@@ -47,7 +47,9 @@ impl Orders {
     }
 
     fn plan(&self, flags: &[&str]) -> Printed {
-        self.replay(&[&["--dry-run"], flags].concat()).succeeds()
+        let plan = self.replay(&[&["--dry-run"], flags].concat());
+        let code = if plan.text.contains("CompletedWithFailures") { INCOMPLETE } else { 0 };
+        plan.ends_with(code)
     }
 }
 
@@ -260,9 +262,21 @@ async fn replay_that_leaves_outdated_records_ends_with_the_next_step() {
     let orders = Orders::undecided(&[]).await;
     orders.handle(&["ann=a!", "ann=b"]).await;
 
+    orders.replay(&["--dry-run"]).ends_with(INCOMPLETE).has("1 of 1 would stay");
     let held = orders.replay(&[]).ends_with(INCOMPLETE);
     assert!(held.out.trim_end().ends_with("--outdated exclude"), "{}", held.out);
     orders.replay(&["--outdated=exclude"]).succeeds().has("--outdated only --to discard");
+}
+
+#[tokio::test]
+async fn replay_that_leaves_out_a_record_of_unknown_state_is_no_success() {
+    let orders = Orders::undecided(&[]).await;
+    orders.handle(&["expired=a!", "current=a!"]).await;
+    orders.kafka.delete_records(&orders.topic, 0, 1).await;
+
+    orders.replay(&["--outdated=exclude"]).ends_with(INCOMPLETE).has("1 no longer in the work topic");
+
+    assert_eq!(orders.copies().await, ["current=a!"]);
 }
 
 #[tokio::test]

@@ -116,7 +116,7 @@ async fn adaptive_pace_moves_the_repaired_cause_and_only_tests_the_other() {
     orders
         .run("replay", &["--yes", "--no-archive", "--adaptive", "--wait-for-returns=1s"])
         .fails()
-        .has("causes that still fail");
+        .has("causes still fail");
     assert_eq!(ledger.handled().len(), 12);
     assert!(ledger.failed().len() < 200);
     assert_eq!(orders.count_left(), 200);

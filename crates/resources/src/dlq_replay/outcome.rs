@@ -14,11 +14,12 @@ impl ProgressOutcome {
         Self { message: shortened(format!("{}; {clause}", self.message)), ..self }
     }
 
-    /// Appends a clause that rules out success. Any other result than `Completed` stays.
-    pub fn with_failure(mut self, clause: &str) -> Self {
-        if self.result == ReplayReason::Completed {
-            self.result = ReplayReason::CompletedWithFailures;
+    /// Adds a clause that rules out success. The message of a failure starts with its first reason.
+    pub fn with_failure(self, clause: &str) -> Self {
+        if self.result != ReplayReason::Completed {
+            return self.with(clause);
         }
-        self.with(clause)
+        let message = shortened(format!("{clause}; {}", self.message));
+        Self { result: ReplayReason::CompletedWithFailures, message, ..self }
     }
 }

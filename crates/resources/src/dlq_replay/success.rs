@@ -42,9 +42,19 @@ impl DlqReplay {
     /// The result of a replay that has reached `outcome`.
     pub fn judge(&self, outcome: ProgressOutcome) -> ProgressOutcome {
         match self.plan() {
-            Some(plan) => self.spec.judge(outcome, plan.matching, &plan.findings),
+            Some(plan) => self.judge_dry_run(self.spec.judge(outcome, plan.matching, &plan.findings)),
             None => outcome,
         }
+    }
+
+    /// A dry run is no success if its plan shows that selected messages would stay.
+    pub fn judge_dry_run(&self, outcome: ProgressOutcome) -> ProgressOutcome {
+        let Some(plan) = self.plan().filter(|_| self.spec.dry_run) else { return outcome };
+        let wanted = self.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching));
+        if plan.movable() >= wanted {
+            return outcome;
+        }
+        outcome.with_failure(&format!("{} of {} would stay", plan.matching - plan.movable(), plan.matching))
     }
 }
 
@@ -136,6 +146,27 @@ mod tests {
         #[case] wanted: ReplayReason,
     ) {
         assert_eq!(judge(Completed, spec, selected, code), wanted);
+    }
+
+    #[rstest]
+    #[case::nothing_stays(0, Value::Null, Completed)]
+    #[case::some_stay(2, Value::Null, CompletedWithFailures)]
+    #[case::limit_is_reached(2, json!(3), Completed)]
+    fn dry_run_has_the_result_that_its_plan_predicts(
+        #[case] staying: i64,
+        #[case] limit: Value,
+        #[case] wanted: ReplayReason,
+    ) {
+        let replay: DlqReplay = serde_json::from_value(json!({
+            "metadata": {},
+            "spec": {"pipelineRef": {"name": "orders"}, "justification": "fixed", "dryRun": true, "select": {"limit": limit}},
+            "status": {"plan": {
+                "hash": "h", "made": "2026-11-29T22:00:00Z", "inSource": 5, "matching": 5, "staying": staying,
+                "routeCount": 1, "collidingIds": 0,
+            }},
+        }))
+        .unwrap();
+        assert_eq!(replay.judge(ProgressOutcome::new(Completed, "")).result, wanted);
     }
 
     #[rstest]

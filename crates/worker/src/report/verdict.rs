@@ -195,11 +195,7 @@ mod tests {
         UnverifiedExits::default(),
         "Completed: moved; whether some failed again is unknown: unread"
     )]
-    #[case(
-        Count::Complete(0),
-        dropped(),
-        "CompletedWithFailures: moved; no failure was seen within 10s; not verified: during"
-    )]
+    #[case(Count::Complete(0), dropped(), "CompletedWithFailures: not verified: during")]
     #[case(
         Count::Complete(2),
         UnverifiedExits::default(),

@@ -32,6 +32,7 @@ use redrive_replay::settings::ReplayTarget;
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{DlqReplay, DlqReplaySpec, InvalidRun, ProgressOutcome, StoredFinding};
 use redrive_topology::finding::Severity;
+use redrive_topology::finding_code::FindingCode;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 use redrive_worker::plan::NewPlan;
 
@@ -139,7 +140,12 @@ impl PlanRefusal {
 impl DirectReplay {
     /// The result of the whole replay, if its parts have reached `outcome`.
     pub(crate) fn judge(&self, outcome: ProgressOutcome) -> ProgressOutcome {
-        self.spec.judge(outcome, self.selected, &self.findings)
+        // The other messages that the selection could not judge are among the unplanned ones.
+        let of_parts =
+            self.parts.iter().filter_map(|part| part.replay.plan()).flat_map(|plan| &plan.findings);
+        let unjudged = of_parts.filter(|finding| finding.code == FindingCode::OutdatedUnknown);
+        let findings = Vec::from_iter(self.findings.iter().chain(unjudged).cloned());
+        self.spec.judge(outcome, self.selected, &findings)
     }
 
     /// The result of a replay without a part. The caller has shown the findings.

@@ -369,7 +369,9 @@ fn end_dry_run(arguments: &ReplayArguments, spec: &DlqReplaySpec, direct: &Direc
         return refuse_start(spec, &error.to_string(), words);
     }
     let planned = ProgressOutcome::new(ReplayReason::Completed, &text::nothing_done(spec.operation(), words));
-    let ProgressOutcome { result, message, .. } = direct.judge(planned);
+    let judged =
+        direct.parts.iter().fold(direct.judge(planned), |judged, part| part.replay.judge_dry_run(judged));
+    let ProgressOutcome { result, message, .. } = judged;
     match result {
         ReplayReason::Completed => print(&text::dry_run(spec.operation(), words)),
         _ => print(&text::wrap_for(&std::io::stdout(), format!("{result}: {}\n", text::lines(&message)))),

@@ -48,7 +48,7 @@ impl Orders {
 
     fn plan(&self, flags: &[&str]) -> Printed {
         let plan = self.replay(&[&["--dry-run"], flags].concat());
-        let code = if plan.text.contains("CompletedWithFailures") { INCOMPLETE } else { 0 };
+        let code = if plan.text.contains("[OutdatedHeld]") { INCOMPLETE } else { 0 };
         plan.ends_with(code)
     }
 }
@@ -202,7 +202,11 @@ async fn plan_counts_a_record_whose_predecessor_stays_at_its_limit_of_replays() 
     orders.replay(&["--limit=1"]).succeeds();
     orders.fail_from(2, |_| true).await;
 
-    orders.plan(&["--max-replays-per-message=1"]).has("for 1 of 2").has("leaves an earlier dead letter");
+    orders
+        .replay(&["--dry-run", "--max-replays-per-message=1"])
+        .ends_with(INCOMPLETE)
+        .has("for 1 of 2")
+        .has("leaves an earlier dead letter");
 }
 
 #[tokio::test]

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::planning::PlanFailure;
 use super::{decoded, line, originals, recovery_inputs, replay_history, resolve};
 use crate::controller::Context;
+use crate::controller::api_server::WriteError;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 
 /// How long one attempt waits for the end of a round.
@@ -56,7 +57,9 @@ pub(super) async fn make_plan(
     let mut run = replay
         .to_settings(pipeline)
         .map_err(|error| PlanFailure::permanent(ReplayReason::InvalidSpec, error.to_string()))?;
-    add_history(&mut run, replay, pipeline, context).await.map_err(|message| failure(message, true))?;
+    add_history(&mut run, replay, pipeline, context)
+        .await
+        .map_err(|error| failure(error.to_string(), true))?;
     let broker = resolve::broker(pipeline, context, failed_before).await;
     let broker = broker.map_err(|error| failure(error.to_string(), true))?;
     if !replay.spec.dry_run {
@@ -110,14 +113,12 @@ async fn add_history(
     replay: &DlqReplay,
     pipeline: &RetryPipeline,
     context: &Context,
-) -> Result<(), String> {
+) -> Result<(), WriteError> {
     if replay.is_automatic() {
-        let withheld = recovery_inputs::withheld_messages(pipeline, context).await;
-        run.withheld = withheld.map_err(|error| error.to_string())?;
+        run.withheld = recovery_inputs::withheld_messages(pipeline, context).await?;
         context.replays.recovery_memories.get(pipeline).apply_to(&mut run.recovery);
     } else if replay.spec.selected_names().next().is_some() {
-        let moved = replay_history::moved_before(replay, context).await;
-        run.moved_before = Arc::new(moved.map_err(|error| error.to_string())?);
+        run.moved_before = Arc::new(replay_history::moved_before(replay, context).await?);
     }
     Ok(())
 }

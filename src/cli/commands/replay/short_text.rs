@@ -123,7 +123,7 @@ fn brief_overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilit
     let most = text::most(replay, plan);
     let limit = match most < plan.matching {
         true if replay.message_limit() == Some(most) => format!(", limited to {}", number(most)),
-        true => format!(", but {} stay", number(plan.matching - most)),
+        true => format!(", of which {} can move", number(most)),
         false => String::new(),
     };
     row(&mut out, "Selected", &format!("{} of {}{limit}", number(plan.matching), number(plan.in_queue)));

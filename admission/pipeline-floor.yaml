@@ -73,7 +73,7 @@ spec:
     - name: targets
       expression: >-
         object.spec.?replayPolicy.?allowedTargets.orValue(
-        ['WorkQueue', 'Quarantine', 'ParkingLot'] + (variables.hasPreset ? ['Discard'] : []))
+        ['WorkQueue', 'Quarantine', 'ParkingLot', 'Discard'])
     # A replay topic can be any topic, like the target Queue.
     - name: choosesReplayTopic
       expression: >-

@@ -18,7 +18,7 @@ rules:
     resources: [retrypipelines, dlqreplays]
     verbs: [get, list, watch]
   - apiGroups: [redrive.dev]
-    resources: [replayhistories]
+    resources: [replayhistories, auditrecordsets]
     verbs: [get, list, watch]
 ---
 # Reads errors, properties and listed headers in the team console. Reads and writes notes, which can quote errors.
@@ -37,7 +37,7 @@ rules:
     resources: [causenotesets]
     verbs: [get, list, create, update]
   - apiGroups: [redrive.dev]
-    resources: [replayhistories]
+    resources: [replayhistories, auditrecordsets]
     verbs: [get, list, watch]
 ---
 # An inspector who also reads bodies, if the pipeline has allowBody.
@@ -56,7 +56,7 @@ rules:
     resources: [causenotesets]
     verbs: [get, list, create, update]
   - apiGroups: [redrive.dev]
-    resources: [replayhistories]
+    resources: [replayhistories, auditrecordsets]
     verbs: [get, list, watch]
 ---
 # Uploads an export in the team console, which publishes it after another user's approval. The file can contain any
@@ -85,7 +85,7 @@ rules:
     resources: [dlqreplays]
     verbs: [get, list, watch, create, update, patch, delete]
   - apiGroups: [redrive.dev]
-    resources: [replayhistories]
+    resources: [replayhistories, auditrecordsets]
     verbs: [get, list, watch]
 ---
 # Approves replays of other users. To request replays as well, a user also needs redrive-requester.
@@ -101,7 +101,7 @@ rules:
     resources: [dlqreplays]
     verbs: [get, list, watch, update, patch, approve]
   - apiGroups: [redrive.dev]
-    resources: [replayhistories]
+    resources: [replayhistories, auditrecordsets]
     verbs: [get, list, watch]
 ---
 # Writes pipelines whose replayPolicy is not weaker than the floor of the namespace.
@@ -140,6 +140,10 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [dlqreplays/status]
     verbs: [patch]
+  # The API server accepts only patches that add records.
+  - apiGroups: [redrive.dev]
+    resources: [auditrecordsets]
+    verbs: [create, patch]
 ---
 # The operator, in every namespace whose pipelines it manages.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -160,7 +164,11 @@ rules:
   # No role for users writes the record of finished replays.
   - apiGroups: [redrive.dev]
     resources: [replayhistories]
-    verbs: [get, create, update]
+    verbs: [get, list, create, update]
+  # A worker inside the operator writes audit records. The operator deletes the oldest ones when all are too large.
+  - apiGroups: [redrive.dev]
+    resources: [auditrecordsets]
+    verbs: [list, create, patch, delete]
   # The operator reads Secrets by the names in its pipelines. It never lists or watches them.
   - apiGroups: [""]
     resources: [secrets]
@@ -231,7 +239,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, patch]
-  # A record of finished replays, which is kept when their pipeline is deleted, and the fingerprints of each plan.
+  # The fingerprints of each plan, and an earlier version's record of finished replays.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update, delete]

@@ -20,7 +20,7 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Succeeded")].reason
       name: Phase
       type: string
-    - description: Replay, SetAside or Discard
+    - description: Replay, SetAside, Discard or Undo
       jsonPath: .status.plan.operation
       name: Operation
       type: string
@@ -32,6 +32,10 @@ spec:
       jsonPath: .status.progress.replayed
       name: Moved
       type: integer
+    - description: Why the replay moves no messages at present
+      jsonPath: .status.waitsFor
+      name: Waits-For
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -209,6 +213,17 @@ spec:
                   deadLetter:
                     description: The pipeline's dead-letter queue.
                     type: object
+                  originals:
+                    description: The kept originals of an earlier replay or discard. They move back to the dead-letter queue, which undoes it. Leave out to.
+                    properties:
+                      of:
+                        description: The name of its DlqReplay, which need not exist any more.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                    required:
+                    - of
+                    type: object
                   parkingLot:
                     description: Its parking lot. Only on RabbitMQ.
                     type: object
@@ -250,8 +265,8 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: set exactly one of deadLetter, parkingLot, quarantine, queue
-                  rule: '[has(self.deadLetter), has(self.parkingLot), has(self.quarantine), has(self.queue)].filter(set, set).size() == 1'
+                - message: set exactly one of deadLetter, originals, parkingLot, quarantine, queue
+                  rule: '[has(self.deadLetter), has(self.originals), has(self.parkingLot), has(self.quarantine), has(self.queue)].filter(set, set).size() == 1'
               guard:
                 description: The replay guard, which pauses and stops the replay. Can change while the replay runs.
                 properties:
@@ -673,13 +688,16 @@ spec:
                 description: Pause the replay. No message stays unacknowledged. Default false.
                 type: boolean
               to:
-                description: 'Where messages move to. Default: the work queue.'
+                description: 'Where messages move to. Default: the work queue, or with from.originals the dead-letter queue.'
                 properties:
+                  deadLetter:
+                    description: The pipeline's dead-letter queue. Only with from.originals, whose default it is.
+                    type: object
                   discard:
                     description: 'No target: the messages are deleted, or on Kafka hidden by the ledger, and each is recorded. Always needs approval.'
                     type: object
                   edited:
-                    description: Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's replayPolicy.allowEdit. All users who can read this resource see these values. Not on NATS.
+                    description: Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's replayPolicy.allowEdit. All users who can read this resource see these values.
                     properties:
                       patch:
                         description: A JSON Patch (RFC 6902) for the body, with at most 100 operations. It is a string, because the API server would round large numbers. Needs the pipeline's replayPolicy.allowBody.
@@ -872,8 +890,8 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: set exactly one of discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue
-                  rule: '[has(self.discard), has(self.edited), has(self.exchange), has(self.origin), has(self.parkingLot), has(self.quarantine), has(self.queue), has(self.workQueue)].filter(set, set).size() == 1'
+                - message: set exactly one of deadLetter, discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue
+                  rule: '[has(self.deadLetter), has(self.discard), has(self.edited), has(self.exchange), has(self.origin), has(self.parkingLot), has(self.quarantine), has(self.queue), has(self.workQueue)].filter(set, set).size() == 1'
               ttlAfterFinished:
                 description: 'How long this resource is kept after the replay ends. Default: never.'
                 format: duration
@@ -910,6 +928,10 @@ spec:
               rule: '!(has(self.adaptivePace) && self.adaptivePace && has(self.guard)) || !(has(self.guard.stopOnReturnPercent) || has(self.guard.sample) || has(self.guard.minReturns) || has(self.guard.canary))'
             - message: 'adaptivePace needs a target with consumers: leave it out to set aside or discard'
               rule: '!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))'
+            - message: 'adaptivePace needs a target with consumers: leave it out to set aside or discard'
+              rule: '!(has(self.adaptivePace) && self.adaptivePace && has(self.from) && has(self.from.originals))'
+            - message: 'only an undo moves messages to the dead-letter queue, and it has no other target: write from.originals, and leave out to'
+              rule: '!has(self.to) || has(self.to.deadLetter) == (has(self.from) && has(self.from.originals))'
           status:
             default:
               observedGeneration: -1
@@ -1134,12 +1156,15 @@ spec:
                         maxLength: 64
                         type: string
                       originals:
-                        description: 'With replayPolicy.keepOriginals: where the originals are kept. The replay fails if that changes.'
+                        description: Where the originals are kept. The replay fails if that changes.
                         properties:
                           queue:
                             description: The queue that keeps them.
                             maxLength: 255
                             type: string
+                          required:
+                            description: Whether a message could be lost without its copy, so that the replay waits until the queue takes copies.
+                            type: boolean
                           retention:
                             description: How long each copy is kept. Absent if the queue is your own.
                             format: duration
@@ -1407,11 +1432,12 @@ spec:
                     format: int64
                     type: integer
                   operation:
-                    description: Replay, SetAside or Discard.
+                    description: Replay, SetAside, Discard or Undo.
                     enum:
                     - Replay
                     - SetAside
                     - Discard
+                    - Undo
                     type: string
                   routeCount:
                     description: How many queues the target reaches.
@@ -1469,11 +1495,11 @@ spec:
                 description: The progress, written by the replay worker.
                 properties:
                   auditError:
-                    description: Why the audit stream accepted no records.
+                    description: Why the audit stream or the API server accepted no records.
                     maxLength: 1024
                     type: string
                   auditRecords:
-                    description: The audit records that no audit stream has accepted, compressed, up to 256 KiB. `redrive audit` prints them.
+                    description: 'Only from earlier versions: audit records, compressed. `redrive audit` prints them.'
                     format: byte
                     maxLength: 349528
                     type: string
@@ -1549,6 +1575,57 @@ spec:
                     maxItems: 21
                     type: array
                     x-kubernetes-list-type: atomic
+                  checkpoint:
+                    description: What a worker needs in order to continue the replay. Its fields can change in any version.
+                    properties:
+                      fence:
+                        description: The end marker of the replay.
+                        properties:
+                          count:
+                            description: Messages ready at the start.
+                            format: int64
+                            type: integer
+                          time:
+                            description: The time of the start.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                        required:
+                        - count
+                        - time
+                        type: object
+                      heartbeat:
+                        description: When the worker last reported. It does so at least every 20 seconds, unless the replay is suspended. The operator replaces a worker that is silent for a minute.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      inFlight:
+                        description: The maximum number of messages that may have been published without being settled.
+                        format: int64
+                        type: integer
+                      lastCheckpoint:
+                        description: When the counts were last saved.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      movedPositions:
+                        description: A compressed bit for each message of an exact plan, set if it has moved.
+                        format: byte
+                        maxLength: 20000
+                        type: string
+                      targetDepthBefore:
+                        description: Messages in the target and its retry queues before the first message moved.
+                        format: int64
+                        type: integer
+                      underWay:
+                        description: The maximum number of messages that may have moved since the last checkpoint without being counted.
+                        format: int64
+                        type: integer
+                      worker:
+                        description: The random name of the worker that has written the progress. A worker that finds another name has been replaced.
+                        maxLength: 16
+                        type: string
+                    type: object
                   disappeared:
                     description: 'Planned messages that are no longer in the queue: taken by another replay or client, purged, or expired.'
                     format: int64
@@ -1577,7 +1654,7 @@ spec:
                     format: int64
                     type: integer
                   fence:
-                    description: The end marker of the replay.
+                    description: 'Only from earlier versions: see checkpoint.fence.'
                     properties:
                       count:
                         description: Messages ready at the start.
@@ -1603,16 +1680,16 @@ spec:
                     description: Whether an adaptive replay has seen a message return without Redrive's headers, which count its replays.
                     type: boolean
                   heartbeat:
-                    description: When the worker last reported. It does so at least every 20 seconds, unless the replay is suspended. The operator replaces a worker that is silent for a minute.
+                    description: 'Only from earlier versions: see checkpoint.heartbeat.'
                     format: date-time
                     maxLength: 64
                     type: string
                   inFlight:
-                    description: The maximum number of messages that may have been published without being settled.
+                    description: 'Only from earlier versions: see checkpoint.inFlight.'
                     format: int64
                     type: integer
                   lastCheckpoint:
-                    description: When these numbers were last saved.
+                    description: 'Only from earlier versions: see checkpoint.lastCheckpoint.'
                     format: date-time
                     maxLength: 64
                     type: string
@@ -1625,7 +1702,7 @@ spec:
                     maxLength: 1024
                     type: string
                   movedPositions:
-                    description: A compressed bit for each message of an exact plan, set if it has moved. A worker that continues the replay needs it.
+                    description: 'Only from earlier versions: see checkpoint.movedPositions.'
                     format: byte
                     maxLength: 20000
                     type: string
@@ -1637,6 +1714,10 @@ spec:
                     description: When the next test messages move, if the replay guard has paused the replay. `redrive resume` sends them immediately.
                     format: date-time
                     maxLength: 64
+                    type: string
+                  originalsError:
+                    description: Why their originals could not be kept.
+                    maxLength: 1024
                     type: string
                   outcome:
                     description: The result that the replay worker reports. The replay never starts again after that.
@@ -1670,6 +1751,10 @@ spec:
                     description: Messages per second at present, with one decimal, such as "19.8".
                     maxLength: 16
                     type: string
+                  recorded:
+                    description: The records in AuditRecordSets, which keep those that no audit stream has accepted.
+                    format: int64
+                    type: integer
                   replayed:
                     description: 'Messages moved: confirmed by the broker and settled.'
                     format: int64
@@ -1730,7 +1815,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   targetDepthBefore:
-                    description: Messages in the target and its retry queues before the first message moved.
+                    description: 'Only from earlier versions: see checkpoint.targetDepthBefore.'
                     format: int64
                     type: integer
                   unaudited:
@@ -1742,7 +1827,7 @@ spec:
                     format: int64
                     type: integer
                   underWay:
-                    description: The maximum number of messages that may have moved since the last checkpoint without being counted. A worker that continues the replay needs this number.
+                    description: 'Only from earlier versions: see checkpoint.underWay.'
                     format: int64
                     type: integer
                   unfinished:
@@ -1773,18 +1858,20 @@ spec:
                     maxItems: 4
                     type: array
                     x-kubernetes-list-type: atomic
+                  withoutOriginal:
+                    description: Messages that have moved although their originals could not be kept.
+                    format: int64
+                    type: integer
                 required:
                 - beyondFence
                 - duplicatesPossible
                 - examined
                 - failed
-                - inFlight
                 - matched
                 - nacked
                 - quarantined
                 - replayed
                 - skipped
-                - underWay
                 - unmovable
                 - unroutable
                 type: object
@@ -1907,6 +1994,10 @@ spec:
                 - result
                 - skipped
                 type: object
+              waitsFor:
+                description: Why the replay moves no messages at present, in a few words. The condition Succeeded has the details.
+                maxLength: 64
+                type: string
             type: object
         required:
         - spec

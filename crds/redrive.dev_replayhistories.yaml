@@ -64,6 +64,11 @@ spec:
                       description: The requester's reason.
                       maxLength: 4096
                       type: string
+                    keptUntil:
+                      description: When its last original expires. Absent if it has kept none, or Redrive does not decide their retention.
+                      format: date-time
+                      maxLength: 64
+                      type: string
                     message:
                       description: What happened, in one sentence.
                       maxLength: 1024
@@ -85,11 +90,12 @@ spec:
                       maxLength: 63
                       type: string
                     operation:
-                      description: Replay, SetAside or Discard.
+                      description: Replay, SetAside, Discard or Undo.
                       enum:
                       - Replay
                       - SetAside
                       - Discard
+                      - Undo
                       type: string
                     requestedBy:
                       description: The requester.
@@ -123,6 +129,10 @@ spec:
                       description: Further messages that left the queue while a worker was killed or had lost its connection.
                       format: int64
                       type: integer
+                    withoutOriginal:
+                      description: The moved messages whose originals could not be kept.
+                      format: int64
+                      type: integer
                   required:
                   - created
                   - from
@@ -134,6 +144,32 @@ spec:
                   - uid
                   type: object
                 maxItems: 200
+                type: array
+                x-kubernetes-list-type: atomic
+              runs:
+                description: 'The last 10,000 replays that must not run again: 8 bytes each, a hash of name and spec, the newest last.'
+                format: byte
+                maxLength: 106668
+                type: string
+              unapproved:
+                description: The messages that have moved without approval, for each hour, the newest last.
+                items:
+                  description: The messages that the replays of one hour have moved.
+                  properties:
+                    finished:
+                      description: When the last of these replays ended.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    moved:
+                      description: The number of messages.
+                      format: int64
+                      type: integer
+                  required:
+                  - finished
+                  - moved
+                  type: object
+                maxItems: 25
                 type: array
                 x-kubernetes-list-type: atomic
             type: object

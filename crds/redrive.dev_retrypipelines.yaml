@@ -313,7 +313,7 @@ spec:
                     - External
                     type: string
                   parkingLot:
-                    description: Declare the queue "<name>.parking" for messages that users set aside, and for the originals of edits. With ownership External its name is "{queue}.redrive.parking". Default false. Only on RabbitMQ.
+                    description: 'The queue "<name>.parking" for messages that users set aside. With ownership External its name is "{queue}.redrive.parking". true declares it with the pipeline, and false forbids it. Default: it is declared when a replay first needs it. Only on RabbitMQ.'
                     type: boolean
                   quarantine:
                     description: Separate queues for certain dead letters, named "<name>.quarantine.<category>", at most 16. The first match applies; all others go to the dead-letter queue. Only on RabbitMQ.
@@ -827,10 +827,10 @@ spec:
                     description: Whether expressions and samples may read bodies. Default false.
                     type: boolean
                   allowEdit:
-                    description: Whether replays may change headers, and with allowBody also bodies. Needs deadLetter.parkingLot or originalsQueue. Default false. Not on NATS.
+                    description: Whether replays may change headers, and with allowBody also bodies. Default false.
                     type: boolean
                   allowedTargets:
-                    description: The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot. Kafka and SQS have only WorkQueue, Queue and Discard; NATS only WorkQueue and Discard.
+                    description: The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot, Discard. Another user must approve each discard. Kafka and SQS have only WorkQueue, Queue and Discard; NATS only WorkQueue and Discard.
                     items:
                       description: Where a replay moves messages to.
                       enum:
@@ -846,7 +846,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   audit:
-                    description: 'BestEffort (default): records go to standard output, and to the audit stream if there is one. Required: without a durable audit stream nothing is replayed.'
+                    description: 'BestEffort (default): records go to the audit stream if there is one, and otherwise to AuditRecordSets. Required: without a durable audit stream nothing is replayed.'
                     enum:
                     - BestEffort
                     - Required
@@ -861,7 +861,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   keepOriginals:
-                    description: Whether every replay and discard, including those of recovery, first keeps a copy of each message, from which a discard can be undone. On RabbitMQ the operator declares a queue for the copies, unless originalsQueue names one. Kafka needs no copy, and SQS needs originalsQueue. Default false. Not on NATS.
+                    description: Whether every replay and discard, including those of recovery, first keeps a copy of each message, from which it can be undone. With false, a discard erases its messages. The original of an edit is kept in any case, and Kafka's dead-letter topic keeps all. Default true.
                     type: boolean
                   maxRate:
                     description: The maximum number of messages per second, 1 to 100000. Default 100.
@@ -880,8 +880,13 @@ spec:
                     format: int64
                     minimum: 0.0
                     type: integer
+                  originalsMaxBytes:
+                    description: The maximum size of all originals, with their headers. Replays leave a quarter to discards and edits. Default 268435456 (256 MiB). Only on RabbitMQ and NATS.
+                    format: int64
+                    minimum: 1.0
+                    type: integer
                   originalsQueue:
-                    description: 'An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed and discarded messages. They never expire there. Default on RabbitMQ: the parking lot for edits, and otherwise QUEUE.redrive.originals. Not on NATS.'
+                    description: 'An existing, durable queue for the originals, in which Redrive lets none of them expire. Default: on RabbitMQ QUEUE.redrive.originals, which the operator declares; on SQS DLQ-originals, which you create. Not on NATS, where the operator declares a stream.'
                     maxLength: 255
                     minLength: 1
                     type: string
@@ -897,7 +902,7 @@ spec:
                     - message: 'names that start with amq. or redrive. are reserved: choose another name'
                       rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
                   originalsRetention:
-                    description: How long QUEUE.redrive.originals keeps each copy, 1s to 3650d. A change applies to later copies. Needs keepOriginals without originalsQueue. Default 7d. Only on RabbitMQ.
+                    description: How long each original is kept, 1s to 3650d. A change applies to later copies. Default 7d. Only on RabbitMQ and NATS, and not with originalsQueue.
                     format: duration
                     maxLength: 32
                     minLength: 2
@@ -907,7 +912,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   preset:
-                    description: 'OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking lot for the originals of edits. On Kafka and SQS it allows edits only with originalsQueue, and on NATS never. Another user must approve each edit and discard. Fields that you set override it. Default: none.'
+                    description: 'OnCall allows search, export and edit: it shows bodies and all headers. Another user must approve each edit. Fields that you set override it. Default: none.'
                     enum:
                     - OnCall
                     type: string
@@ -1376,14 +1381,8 @@ spec:
               rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)))'
             - message: 'recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes'
               rule: '!has(self.recentErrors) || !self.recentErrors || ((!has(self.retry) || !has(self.retry.mode)) || self.retry.mode in [''Broker'', ''Application'']) && ((!has(self.deadLetter) || !has(self.deadLetter.ownership)) || self.deadLetter.ownership != ''External'')'
-            - message: 'the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
-              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.preset)) || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || (!has(self.deadLetter) || !has(self.deadLetter.parkingLot)) || self.deadLetter.parkingLot
-            - message: 'on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue'
-              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.keepOriginals)) || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue) || !has(self.broker.sqs)
-            - message: 'replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention'
-              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.originalsRetention)) || has(self.replayPolicy.keepOriginals) && self.replayPolicy.keepOriginals && !has(self.replayPolicy.originalsQueue)
-            - message: 'replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
-              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.allowEdit)) || !self.replayPolicy.allowEdit || has(self.replayPolicy.preset) || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot
+            - message: 'replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: leave it out, or leave out originalsQueue'
+              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.originalsQueue)) || !has(self.replayPolicy.originalsRetention)
             - message: 'the circuit breaker pauses the retry queues of mode Broker: leave out recovery.circuitBreaker, or use that mode'
               rule: (!has(self.recovery) || !has(self.recovery.circuitBreaker)) || ((!has(self.retry) || !has(self.retry.mode)) || self.retry.mode == 'Broker') && ((!has(self.deadLetter) || !has(self.deadLetter.ownership)) || self.deadLetter.ownership != 'External')
             - message: 'recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery'
@@ -1426,8 +1425,6 @@ spec:
               rule: '!has(self.broker.kafka) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'' && has(self.deadLetter) && has(self.deadLetter.ownership) && self.deadLetter.ownership == ''External'''
             - message: 'on Kafka, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others'
               rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Queue","Discard"])'
-            - message: 'edits need a topic for the original records, and Kafka has no parking lot: name an existing topic in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
-              rule: '!has(self.broker.kafka) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)'
             - message: 'deadLetter.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
               rule: '!has(self.source.queue) || (!has(self.broker.kafka) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^[A-Za-z0-9._-]{1,249}$'') && !(has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).startsWith(''__''))'
             - message: 'source.queue.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
@@ -1480,6 +1477,8 @@ spec:
               rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.reasons))'
             - message: 'recovery.select.routingKeys does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.routingKeys))'
+            - message: 'replayPolicy.originalsMaxBytes does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsMaxBytes))'
             - message: 'replayPolicy.originalsRetention does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to Kafka: leave it out'
@@ -1526,8 +1525,6 @@ spec:
               rule: '!has(self.broker.sqs) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'' && has(self.deadLetter) && has(self.deadLetter.ownership) && self.deadLetter.ownership == ''External'''
             - message: 'on SQS, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others'
               rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Queue","Discard"])'
-            - message: 'edits need a queue for the original messages, and SQS has no parking lot: name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
-              rule: '!has(self.broker.sqs) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)'
             - message: 'a pipeline never uses the operator''s rights on AWS: set exactly one of broker.sqs.roleArn and broker.sqs.secretRef'
               rule: '!has(self.broker.sqs) || has(self.broker.sqs.roleArn) != has(self.broker.sqs.secretRef)'
             - message: 'SQS has no periodic scans, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect'
@@ -1576,6 +1573,8 @@ spec:
               rule: '!has(self.broker.sqs) || !(has(self.mergePolicy))'
             - message: 'recentErrors does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.recentErrors))'
+            - message: 'replayPolicy.originalsMaxBytes does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsMaxBytes))'
             - message: 'replayPolicy.originalsRetention does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to SQS: leave it out'
@@ -1616,8 +1615,6 @@ spec:
               rule: '!has(self.broker.nats) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'''
             - message: 'on NATS, replayPolicy.allowedTargets can list only WorkQueue and Discard: remove the others'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Discard"])'
-            - message: 'a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and restore an edited export instead'
-              rule: '!has(self.broker.nats) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)'
             - message: 'NATS has no recovery, because a consumer''s counters don''t tell handled messages from terminated ones, so nothing proves that an outage has ended: leave out recovery, and run redrive replay'
               rule: '!has(self.broker.nats) || !has(self.recovery)'
             - message: 'on NATS, each dead-letter queue belongs to one consumer: leave out frameworkHeaders.workQueue'
@@ -1662,12 +1659,8 @@ spec:
               rule: '!has(self.broker.nats) || !(has(self.mergePolicy))'
             - message: 'recentErrors does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.recentErrors))'
-            - message: 'replayPolicy.keepOriginals does not apply to NATS: leave it out'
-              rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.keepOriginals))'
             - message: 'replayPolicy.originalsQueue does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue))'
-            - message: 'replayPolicy.originalsRetention does not apply to NATS: leave it out'
-              rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsRetention))'
             - message: 'replayPolicy.stringHeaders does not apply to NATS: leave it out'
               rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.stringHeaders))'
             - message: 'retry does not apply to NATS: leave it out'
@@ -2076,12 +2069,12 @@ spec:
                 - mode
                 type: object
               earlierReplays:
-                description: 'Up to 1,000 earlier replays: 8 bytes each, a hash of name and immutable spec, the newest last.'
+                description: 'Only from earlier versions: up to 1,000 further replays, 8 bytes each, a hash of name and immutable spec, the newest last.'
                 format: byte
                 maxLength: 10668
                 type: string
               earlierUnapproved:
-                description: Messages that those earlier replays have moved without approval, for each hour, the newest last.
+                description: 'Only from earlier versions: the messages that those replays have moved without approval, for each hour, the newest last.'
                 items:
                   description: The messages that the replays of one hour have moved.
                   properties:
@@ -2391,6 +2384,10 @@ spec:
                 description: The UID of the resource that the inventory belongs to. A restore from a backup may copy the inventory to a resource with another UID.
                 maxLength: 64
                 type: string
+              lastReplay:
+                description: When the last replay by a user has ended. The ReplayHistory with the pipeline's name lists the replays.
+                format: date-time
+                type: string
               ledger:
                 description: 'On Kafka: the ledger, recorded at the first contact. If it is deleted or replaced, the pipeline is not Ready, because replays would repeat records.'
                 properties:
@@ -2666,7 +2663,7 @@ spec:
                 - state
                 type: object
               replays:
-                description: The last 50 replays of this pipeline, the newest last.
+                description: 'Only from earlier versions: the last 50 replays before the upgrade, the newest last.'
                 items:
                   description: A finished replay of the pipeline.
                   properties:
@@ -2696,6 +2693,7 @@ spec:
                       - Replay
                       - SetAside
                       - Discard
+                      - Undo
                       type: string
                     result:
                       description: 'How it ended: the reason of its condition Succeeded.'
@@ -2730,11 +2728,11 @@ spec:
                 maxLength: 16
                 type: string
               takenOver:
-                description: When this resource first took over the objects of another one.
+                description: 'Only from earlier versions: when this resource first took over the objects of another one.'
                 format: date-time
                 type: string
               takenOverFrom:
-                description: The UID of the resource whose objects were taken over.
+                description: 'Only from earlier versions: the UID of the resource whose objects were taken over.'
                 maxLength: 64
                 type: string
               unlistedBindings:

@@ -15,6 +15,5 @@ spec:
     matchLabels: {app: orders}
   messageKey: {body: /orderId}   # find and list messages by their order
   replayPolicy:
-    preset: OnCall               # allow search, export, edit and discard
-    keepOriginals: true          # undo a discard within 7 days
-    auditHeaders: [/orderId]     # find an order after its replay too
+    preset: OnCall               # allow search, export and edit
+    auditHeaders: [/orderId]     # find an order after its original has expired

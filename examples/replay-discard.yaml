@@ -1,9 +1,7 @@
-# Deletes messages. Each one gets an audit record, but no copy is kept. Select the messages by their ids, which
+# Deletes messages. Each one gets an audit record, and `redrive undo` brings it back. Select them by their ids, which
 # `redrive inspect orders --samples 1000` lists: without a selection the replay deletes the whole queue.
 #
-# The pipeline must allow deletion, and another user must always approve:
-#
-#   replayPolicy: {allowedTargets: [WorkQueue, Quarantine, ParkingLot, Discard]}
+# Another user must always approve.
 #
 # Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1

@@ -70,6 +70,10 @@ enum Command {
     Inspect(Box<inspect::InspectArguments>),
     /// Replay dead letters, or only plan the replay.
     Replay(Box<replay::ReplayArguments>),
+    /// Discard dead letters, in a way that can be undone.
+    Discard(Box<replay::short_forms::DiscardArguments>),
+    /// Bring back the messages of a replay or discard.
+    Undo(Box<replay::short_forms::UndoArguments>),
     /// Open the web console for causes and replays.
     Console(Box<console::ConsoleArguments>),
     /// Write dead letters as JSON Lines, and leave them in their queue.
@@ -232,6 +236,8 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Restore(arguments) => restore::run(&arguments),
         Command::Replay(arguments) => replay::run(&arguments),
         Command::Approve(arguments) => approve::run(&arguments),
+        Command::Discard(arguments) => replay::short_forms::discard(*arguments),
+        Command::Undo(arguments) => replay::short_forms::undo(*arguments),
         Command::Cancel(arguments) => steer::run(&arguments, ReplayAction::Cancel),
         Command::Suspend(arguments) => steer::run(&arguments, ReplayAction::Suspend),
         Command::Resume(arguments) => steer::run(&arguments, ReplayAction::Resume),

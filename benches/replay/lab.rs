@@ -20,6 +20,7 @@ pub(crate) const AMQP_URI: &str = "REDRIVE_BROKER_43_AMQP_URI";
 /// The variable with the address of its management API.
 pub(crate) const MANAGEMENT_URI: &str = "REDRIVE_BROKER_43_URI";
 pub(crate) const DLQ: &str = "work.dlq";
+pub(crate) const ORIGINALS: &str = "work.redrive.originals";
 pub(crate) const WORK_QUEUE: &str = "work";
 
 /// Bytes in each message.
@@ -106,7 +107,7 @@ impl Lab {
 
     /// As [`Self::fill`], with bodies of `size` bytes.
     pub(crate) async fn fill_with(&self, count: u64, size: usize) -> Result<()> {
-        self.channel.queue_purge(WORK_QUEUE.into(), QueuePurgeOptions::default()).await?;
+        self.purge(WORK_QUEUE).await?;
         let body = vec![b'x'; size];
         let mut confirms = Vec::with_capacity(PORTION);
         for number in self.ready(DLQ).await?..count {
@@ -122,6 +123,11 @@ impl Lab {
                 }
             }
         }
+        Ok(())
+    }
+
+    pub(crate) async fn purge(&self, queue: &str) -> Result<()> {
+        self.channel.queue_purge(queue.into(), QueuePurgeOptions::default()).await?;
         Ok(())
     }
 

@@ -32,7 +32,7 @@ use worker::{MeasuredReplay, run_replay};
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
-const USAGE: &str = "figures: memory sizes rate; none means all";
+const USAGE: &str = "figures: memory sizes rate copies; none means all";
 
 /// The size of the largest exact plan.
 const MANY: u64 = 100_000;
@@ -69,7 +69,7 @@ fn main() -> ExitCode {
 /// Measures and prints the requested figures. Returns whether none is broken.
 async fn measure(wanted: &[String]) -> Result<bool> {
     if let Some(unknown) =
-        wanted.iter().find(|figure| !["memory", "sizes", "rate"].contains(&figure.as_str()))
+        wanted.iter().find(|figure| !["memory", "sizes", "rate", "copies"].contains(&figure.as_str()))
     {
         return Err(format!("there is no figure {unknown:?}\n{USAGE}").into());
     }
@@ -86,6 +86,9 @@ async fn collect_figures(wants: impl Fn(&str) -> bool, figures: &mut Vec<Figure>
     }
     if wants("sizes") {
         Lab::run("sizes", async |lab| sizes(lab, figures).await).await?;
+    }
+    if wants("copies") {
+        Lab::run("copies", async |lab| copies(lab, figures).await).await?;
     }
     if wants("rate") {
         for parallel_rates in [&[10, 30, 50, 100][..], &[2_000]] {
@@ -149,6 +152,32 @@ async fn sizes(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
         let limit = ReadResources::DEFAULT_MEMORY.into();
         figures.extend(peaks(&format!("{count} messages of {size} bytes"), &replay, limit));
     }
+    Ok(())
+}
+
+/// The runs alternate, so that a change in the machine's speed affects both kinds.
+async fn copies(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
+    let mut seconds = [0.0; 2];
+    let mut peak: f64 = 0.0;
+    for keeps in [false, true, true, false] {
+        lab.namespace.edit_policy(json!({"keepOriginals": keeps, "originalsMaxBytes": 1_u64 << 30})).await?;
+        lab.fill(MANY).await?;
+        let replay = run_at_full_speed(lab, Value::Null, MANY).await?;
+        if keeps {
+            lab.await_depth(lab::ORIGINALS, MANY).await?;
+            lab.purge(lab::ORIGINALS).await?;
+            peak = peak.max(replay.worker.peak);
+        }
+        seconds[usize::from(keeps)] += replay.duration.as_secs_f64();
+    }
+    let name = format!("replay of {MANY} messages with copies, relative to one without");
+    figures.push(Figure::quantity(name, seconds[1] / seconds[0], "times", Some(1.5)));
+    figures.push(Figure::quantity(
+        "… worker's peak",
+        peak,
+        "MiB",
+        Some(ReadResources::DEFAULT_MEMORY.into()),
+    ));
     Ok(())
 }
 

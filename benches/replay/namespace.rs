@@ -58,6 +58,12 @@ impl LabNamespace {
         self.start_operator().await?.stop().await
     }
 
+    pub(crate) async fn edit_policy(&self, policy: Value) -> Result<()> {
+        let edit = Patch::Merge(json!({"spec": {"replayPolicy": policy}}));
+        self.api::<RetryPipeline>().patch(PIPELINE, &PatchParams::default(), &edit).await?;
+        Ok(())
+    }
+
     /// Returns when the operator has reconciled the pipeline, so that no figure includes its start.
     pub(crate) async fn start_operator(&self) -> Result<Operator> {
         // The service account does not exist, so Jobs get no pods. A survey would delay the plan.

@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use kube::ResourceExt;
 use redrive_resources::ReplayPlan;
@@ -28,6 +28,8 @@ pub(crate) struct MeasuredReplay {
     /// The operator's peak memory until the Job exists, in MiB.
     pub(crate) operator_peak: f64,
     pub(crate) worker: WorkerUsage,
+    /// From the creation of the replay until its summary.
+    pub(crate) duration: Duration,
 }
 
 #[derive(Default)]
@@ -52,6 +54,7 @@ pub(crate) async fn run_replay(
 ) -> Result<MeasuredReplay> {
     let unselected = lab.ready(DLQ).await?.checked_sub(selected).ok_or("the DLQ has too few messages")?;
     let operator = lab.namespace.start_operator().await?;
+    let began = Instant::now();
     let replay = lab.namespace.create_replay(spec).await?;
     let operator_peak = operator.peak()? / 1024.0;
     let meter = Meter::start(Some(operator.pid()));
@@ -63,6 +66,7 @@ pub(crate) async fn run_replay(
     eprintln!("    replay of {selected}: plan {plan_time:.2?}, move {move_time:.2?}, {peak:.0} MiB, {used}");
 
     let summary = lab.namespace.await_summary(&replay.name).await?;
+    let duration = began.elapsed();
     operator.stop().await?;
     let arrived = lab.ready(WORK_QUEUE).await?;
     let counts = [arrived, audit_records, summary.replayed.unsigned_abs()];
@@ -72,7 +76,7 @@ pub(crate) async fn run_replay(
         );
     }
     lab.await_depth(DLQ, unselected).await?;
-    Ok(MeasuredReplay { plan: replay.plan, operator_peak, worker })
+    Ok(MeasuredReplay { plan: replay.plan, operator_peak, worker, duration })
 }
 
 struct WorkerProcess {

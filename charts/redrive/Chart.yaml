@@ -56,6 +56,11 @@ annotations:
       name: replayhistories.redrive.dev
       displayName: History of replays
       description: Who has requested and approved the finished replays of a pipeline, and why
+    - kind: AuditRecordSet
+      version: v1alpha1
+      name: auditrecordsets.redrive.dev
+      displayName: Audit records
+      description: The records of the messages that a replay has moved
   artifacthub.io/crdsExamples: |
     - apiVersion: redrive.dev/v1alpha1
       kind: RetryPipeline

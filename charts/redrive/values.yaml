@@ -20,7 +20,7 @@ global:
 ## CRDs
 
 crds:
-  # Whether the chart installs and upgrades the CRDs of RetryPipeline, DlqReplay, ReplayHistory and CauseNoteSet. Only one release in a cluster may do so.
+  # Whether the chart installs and upgrades the CRDs of RetryPipeline, DlqReplay, ReplayHistory, AuditRecordSet and CauseNoteSet. Only one release in a cluster may do so.
   enabled: true
   # Whether the CRDs, and with them all pipelines, replays, histories and notes, are kept when the release is uninstalled.
   keep: true

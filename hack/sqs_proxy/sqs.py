@@ -54,6 +54,10 @@ class Sqs:
             case "ListDeadLetterSourceQueues":
                 names = [name for name, source in self.queues.items() if source.dlq and source.dlq.arn == queue.arn]
                 return self.page("queueUrls", names, request, call)
+            case "ListQueueTags":
+                return queue.call(action, {})
+            case "TagQueue":
+                return queue.call(action, {"Tags": request["Tags"]})
             case "DeleteQueue":
                 return self.queues.pop(queue.name).call(action, {})
             case "PurgeQueue":

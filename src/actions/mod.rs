@@ -5,6 +5,7 @@
 
 pub(crate) mod access;
 pub(crate) mod error;
+pub(crate) mod export_file;
 pub(crate) mod input_file;
 pub(crate) mod overview;
 pub(crate) mod read;

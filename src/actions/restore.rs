@@ -2,13 +2,16 @@
 
 mod duplicates;
 mod error;
-mod file;
+mod journal;
 mod messages;
 mod progress;
 mod room;
 mod single;
 pub(crate) mod upload;
 
+use self::journal::RestoreJournal;
+use self::messages::LineIdentity;
+use redrive_brokers::interface::WriteOutcome;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -17,11 +20,12 @@ use redrive_resources::AcceptedLoss;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::error::RestoreError;
-pub(crate) use self::file::ExportFile;
+pub(crate) use self::journal::JournalSettings;
 pub(crate) use self::messages::{CheckedExport, ExportMessages};
 use self::messages::{LoggedLines, RestoreTotals};
-use self::progress::RestoreProgress;
+pub(crate) use self::progress::RestoreProgress;
 use self::room::RestoreTarget;
+pub(crate) use crate::actions::export_file::ExportFile;
 
 const CONNECTION_NAME: &str = "redrive restore";
 
@@ -36,6 +40,10 @@ pub(crate) enum RestoreEvent {
 
 pub(crate) struct RestoreContext<'a> {
     pub(crate) accepted: &'a [AcceptedLoss],
+    /// Whether to publish even the messages that the queue has, or that an earlier restore has published.
+    pub(crate) allows_duplicates: bool,
+    /// `None` in the team console, which has no files.
+    pub(crate) journal: Option<JournalSettings>,
     pub(crate) stop: &'a CancellationToken,
     pub(crate) report: &'a (dyn Fn(RestoreEvent) + Sync),
 }
@@ -48,6 +56,7 @@ pub(crate) struct QueueRestore {
     remaining: RestoreTotals,
     logged: LoggedLines,
     progress: RestoreProgress,
+    journal: Option<RestoreJournal>,
 }
 
 impl QueueRestore {
@@ -66,6 +75,7 @@ impl QueueRestore {
             remaining: RestoreTotals::default(),
             logged: LoggedLines::default(),
             progress,
+            journal: None,
         })
     }
 
@@ -86,8 +96,16 @@ impl QueueRestore {
     /// Publishes while holding the queue's lock. Messages that a reader holds don't count towards a length limit, so
     /// the broker would drop the oldest when the reader requeues them into a queue that the restore has filled.
     pub(crate) async fn publish(&mut self, context: &RestoreContext<'_>) -> Result<(), RestoreError> {
+        context
+            .stop
+            .run_until_cancelled(self.open_journal(context))
+            .await
+            .ok_or(RestoreError::Interrupted)??;
         context.stop.run_until_cancelled(self.reopen()).await.ok_or(RestoreError::Interrupted)??;
         (context.report)(RestoreEvent::Restored(self.progress.reopened));
+        if self.remaining.messages > 0 && !context.allows_duplicates {
+            Box::pin(self.skip_queued(context)).await?;
+        }
         if self.remaining.messages == 0 {
             return Ok(());
         }
@@ -106,24 +124,63 @@ impl QueueRestore {
         self.progress
     }
 
+    /// Waits for another restore of the queue on this machine, and leaves out the lines that earlier ones have published.
+    async fn open_journal(&mut self, context: &RestoreContext<'_>) -> Result<(), RestoreError> {
+        let Some(settings) = context.journal.clone() else { return Ok(()) };
+        let broker_id = self.broker.id().await.ok().flatten();
+        let queue = self.messages.queue.clone();
+        let user = self.messages.restored_by.as_deref().unwrap_or(self.writer.user()).to_owned();
+        let opened =
+            tokio::task::spawn_blocking(move || RestoreJournal::open(settings, &queue, broker_id, user))
+                .await;
+        let mut journal = opened.unwrap_or_else(|error| Err(error.into())).map_err(RestoreError::Journal)?;
+        if journal.has_earlier_restores() && !context.allows_duplicates {
+            self.progress.restored_before = self.skip_lines(|line| journal.take(line))?;
+        }
+        self.journal = Some(journal);
+        Ok(())
+    }
+
+    /// Returns their number.
+    fn skip_lines(&mut self, is_skipped: impl FnMut(&LineIdentity) -> bool) -> Result<u64, RestoreError> {
+        let lines = self.messages.find_lines(&*self.writer, is_skipped)?;
+        for line in &lines {
+            self.messages.skipped_lines.insert(line.number);
+            self.remaining.subtract(line.size);
+        }
+        Ok(lines.len() as u64)
+    }
+
+    fn record<'a>(&mut self, lines: impl IntoIterator<Item = &'a LineIdentity>) -> Result<(), RestoreError> {
+        self.journal.as_mut().map_or(Ok(()), |journal| journal.record(lines)).map_err(RestoreError::Journal)
+    }
+
     /// Leaves only the lines that need a copy.
     async fn reopen(&mut self) -> Result<(), RestoreError> {
         let LoggedLines { messages, lines } = std::mem::take(&mut self.logged);
+        let is_wanted = |(_, line): &(_, LineIdentity)| !self.messages.skipped_lines.contains(&line.number);
+        let (messages, lines): (Vec<_>, Vec<_>) = messages.into_iter().zip(lines).filter(is_wanted).unzip();
         let Some(topics) = self.broker.storage().topics().filter(|_| !messages.is_empty()) else {
             return Ok(());
         };
         let user = self.messages.restored_by.as_deref().unwrap_or(self.writer.user());
         let outcomes = topics.reopen(&self.messages.queue.name, &messages, user).await?;
-        for ((line, size), outcome) in lines.into_iter().zip(outcomes) {
+        for (line, outcome) in lines.iter().zip(&outcomes) {
             match outcome {
                 ReopenOutcome::Reopened => self.progress.reopened += 1,
-                ReopenOutcome::AlreadyOpen => self.progress.already_open += 1,
+                ReopenOutcome::AlreadyOpen => self.progress.already_queued += 1,
                 ReopenOutcome::NeedsCopy => continue,
             }
-            self.messages.skipped_lines.insert(line);
-            self.remaining.subtract(size);
+            self.messages.skipped_lines.insert(line.number);
+            self.remaining.subtract(line.size);
         }
-        Ok(())
+        self.record(
+            lines
+                .iter()
+                .zip(outcomes)
+                .filter(|(_, outcome)| *outcome == ReopenOutcome::Reopened)
+                .map(|(line, _)| line),
+        )
     }
 
     async fn publish_all(
@@ -160,7 +217,16 @@ impl QueueRestore {
         }
         let batch = self.messages.next_batch(&*self.writer, self.remaining.messages)?;
         let receipt = self.writer.append(&batch.messages).await;
-        self.progress.record(&batch.lines, &receipt.outcomes);
+        self.progress.record(&Vec::from_iter(batch.lines.iter().map(|line| line.number)), &receipt.outcomes);
+        let confirmed = batch
+            .lines
+            .iter()
+            .zip(&receipt.outcomes)
+            .filter(|(_, outcome)| **outcome == WriteOutcome::Confirmed);
+        self.record(confirmed.map(|(line, _)| line))?;
+        if let (Some(QueueWriteError::Deleted), Some(journal)) = (&receipt.error, &mut self.journal) {
+            journal.forget();
+        }
         match receipt.error {
             Some(QueueWriteError::LargeBody) => Err(RestoreError::LargeBody(self.progress.next_line)),
             Some(error) => Err(RestoreError::Write(error)),

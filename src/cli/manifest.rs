@@ -12,7 +12,6 @@ use std::fmt;
 
 use redrive_brokers::interface::Capabilities;
 use redrive_resources::annotations::ALLOW_RECREATE;
-use redrive_resources::rules::PRESET_NEEDS_QUEUE;
 use redrive_resources::{BreakerMode, GROUP, RetryPipelineSpec, VERSION};
 use redrive_topology::names;
 use redrive_topology::observed::Observed;
@@ -316,9 +315,6 @@ fn pipeline(
         Ok(spec) => {
             for violation in spec.broker_violations(&written) {
                 problems.push(place.at(&format!("spec.{}", violation.field), &violation.message));
-            }
-            if written["deadLetter"]["parkingLot"] == false && spec.preset_needs_parking_lot() {
-                problems.push(place.at("spec.deadLetter.parkingLot", PRESET_NEEDS_QUEUE));
             }
             let manifest = Manifest {
                 file: place.file.to_owned(),

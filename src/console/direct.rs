@@ -134,7 +134,7 @@ impl ConsoleReplay {
         }
         let Some(audit) = state.audit_file else { return };
         for archive in state.archives.iter().filter(|path| path.exists()) {
-            report(&format!("Archive       {}, for `redrive restore`", archive.display()));
+            report(&format!("Archive       {}", archive.display()));
         }
         report(&format!("Audit records {}", audit.display()));
     }
@@ -244,13 +244,9 @@ fn edit_flags(ReplayEdit { set_headers, remove_headers, patch, .. }: &ReplayEdit
         .collect()
 }
 
-/// The command that restores an archive to a vhost and a queue.
-type RestoreCommand = Box<dyn Fn(&str, &str, &str) -> String + Send + Sync>;
-
 /// The replays without a cluster. Exists only in a console that may write to its broker.
 pub(crate) struct ConsoleReplays {
     directory: PathBuf,
-    pub(super) restore_command: RestoreCommand,
     /// Prints a line in the terminal.
     report: fn(&str),
     /// Newest first.
@@ -259,8 +255,8 @@ pub(crate) struct ConsoleReplays {
 
 impl ConsoleReplays {
     /// `directory` gets the audit files and the archives.
-    pub(crate) fn new(directory: PathBuf, restore_command: RestoreCommand, report: fn(&str)) -> Self {
-        Self { directory, restore_command, report, recent: Mutex::default() }
+    pub(crate) fn new(directory: PathBuf, report: fn(&str)) -> Self {
+        Self { directory, report, recent: Mutex::default() }
     }
 
     pub(super) fn recent(&self) -> MutexGuard<'_, Vec<Arc<ConsoleReplay>>> {

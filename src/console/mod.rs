@@ -109,7 +109,7 @@ fn router(console: &Arc<Console>) -> Router {
         .route(&format!("{queue}/restore/{{id}}"), get(restore::confirm::show).post(restore::confirm::start))
         .route(&format!("{queue}/restore/{{id}}/cancel"), post(restore::confirm::cancel))
         .route(&format!("{queue}/restore/{{id}}/file"), get(restore::confirm::download))
-        .route(&format!("{queue}/undo/{{id}}"), post(pages::story::undo))
+        .route(&format!("{queue}/undo/{{id}}"), get(pages::undo::show).post(pages::undo::create))
         .route("/replays/{namespace}/{name}", get(replay::show))
         .route("/replays/{namespace}/{name}/{action}", post(replay::change))
         .route("/runs/{id}", get(direct_replay::show).post(direct_replay::change))

@@ -6,6 +6,8 @@ mod run;
 #[cfg(test)]
 mod tests;
 
+use crate::actions::replay::direct_replay::earlier_files::ReplayFiles;
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -61,8 +63,16 @@ pub(super) struct RestoreState {
     pub(super) may_have_published: bool,
     pub(super) warnings: Vec<String>,
     pub(super) approver: Option<String>,
-    /// The records that have needed no copy.
-    pub(super) ledger_note: Option<String>,
+    /// The messages that have needed no copy.
+    pub(super) unpublished: Option<String>,
+}
+
+/// The replay that a restore undoes.
+pub(super) struct UndoneArchive {
+    pub(super) files: ReplayFiles,
+    /// The only message to restore.
+    pub(super) only: Option<Fingerprint>,
+    pub(super) justification: String,
 }
 
 /// One of the first messages of a file.
@@ -79,6 +89,8 @@ pub(super) struct ConsoleRestore {
     pub(super) queue: String,
     /// `None` in the local console.
     pub(super) requester: Option<TeamUser>,
+    /// `None` for an upload.
+    pub(super) undone: Option<Arc<UndoneArchive>>,
     pub(super) sha256: String,
     /// Rounded up, which also limits the number of open restores.
     mebibytes: usize,

@@ -78,7 +78,8 @@ impl QueueChange {
     /// outdates a new scan.
     fn by_replays(replays: &[DlqReplay], scanned: Timestamp) -> Option<Self> {
         let has_moved = |replay: &DlqReplay| {
-            let checkpoint = replay.progress().and_then(|progress| progress.last_checkpoint.as_ref());
+            let checkpoint =
+                replay.progress().and_then(|progress| progress.checkpoint().last_checkpoint.as_ref());
             checkpoint.is_some_and(|time| time.0 > scanned)
         };
         let is_active = |replay: &&DlqReplay| {
@@ -180,9 +181,9 @@ impl QueueSource {
     }
 
     fn was_replayed_since(&self, time: Timestamp) -> bool {
-        let replays =
-            self.pipeline().and_then(|pipeline| pipeline.status.as_ref()).map(|status| &status.replays);
-        replays.and_then(|replays| replays.last()).is_some_and(|last| last.finished.0 > time)
+        self.pipeline()
+            .and_then(|pipeline| pipeline.status.as_ref()?.last_replay.as_ref())
+            .is_some_and(|last| last.0 > time)
     }
 }
 

@@ -133,6 +133,12 @@ impl Console {
         !matches!(self.source, ConsoleSource::Broker { .. })
     }
 
+    /// `None` with a cluster, or if the broker does not tell it.
+    pub(super) async fn broker_id(&self) -> Option<String> {
+        let ConsoleSource::Broker { broker, .. } = &self.source else { return None };
+        broker.client().id().await.ok().flatten()
+    }
+
     pub(super) fn team(&self) -> Option<&Arc<TeamCluster>> {
         if let ConsoleSource::Team(team) = &self.source { Some(team) } else { None }
     }

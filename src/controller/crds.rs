@@ -178,10 +178,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn operator_needs_no_crd_for_notes_or_histories() {
+    async fn operator_needs_no_crd_for_notes_or_records() {
         let mut document = json!({});
-        for crd in
-            crds::all().iter().filter(|crd| ["RetryPipeline", "DlqReplay"].contains(&&*crd.spec.names.kind))
+        for crd in crds::all()
+            .iter()
+            .filter(|crd| ["RetryPipeline", "DlqReplay", "ReplayHistory"].contains(&&*crd.spec.names.kind))
         {
             let kind = &crd.spec.names.kind;
             let mut schema = json!(crd.spec.versions[0].schema)["openAPIV3Schema"].take();

@@ -120,7 +120,7 @@ pub(crate) struct Context {
     pub(crate) delivery_counts: delivery_counts::DeliveryCounts,
     pub(crate) consumer_verdicts: consumer_verdicts::ConsumerVerdicts,
     pub(crate) unlisted_bindings: retry_pipeline::UnlistedBindings,
-    pub(crate) originals_requests: retry_pipeline::OriginalsRequests,
+    pub(crate) queue_requests: retry_pipeline::QueueRequests,
     pub(crate) backoff: backoff::ReconcileBackoff,
     pub(crate) events: events::EventPublisher,
     pub(crate) reported: retry_pipeline::Reported,
@@ -228,6 +228,7 @@ async fn run_controllers(
     let wake = ClusterWatch { clusters: context.clusters.clone(), store: context.store.clone(), triggers };
     let (gone, deleted) = mpsc::channel(1_024);
     let mut farewell = tokio::spawn(forget_deleted(deleted, context.clone()));
+    tokio::spawn(dlq_replay::overdue_originals::resume(context.clone()));
     tracing::info!(cluster = context.cluster, "the operator is running");
     let finished = async {
         let pipelines =
@@ -313,7 +314,7 @@ fn context(
     };
     let pipeline_clients = pipeline_clients::PipelineClients::new(guard.clone(), term.clone());
     let collector_tasks = collector_tasks::CollectorTasks::new(term.clone(), shutdown.clone());
-    let originals_requests = retry_pipeline::OriginalsRequests::new(triggers.clone());
+    let queue_requests = retry_pipeline::QueueRequests::new(triggers.clone());
     let vhosts = vhost::VhostWorkers::new(vhost::VhostWorkerContext {
         guard,
         broker_events: broker_events.clone(),
@@ -339,7 +340,7 @@ fn context(
         delivery_counts: delivery_counts::DeliveryCounts::default(),
         consumer_verdicts: consumer_verdicts::ConsumerVerdicts::default(),
         unlisted_bindings: retry_pipeline::UnlistedBindings::default(),
-        originals_requests,
+        queue_requests,
         store,
         backoff: backoff::ReconcileBackoff::default(),
         events: events::EventPublisher::new(client),
@@ -393,20 +394,14 @@ async fn run_pipelines(
 /// Cleans up after deleted pipelines, concurrently, because some wait for their broker.
 async fn forget_deleted(mut deleted: mpsc::Receiver<GuardedPipeline>, context: Arc<Context>) {
     let mut farewells = JoinSet::new();
-    // The pipelines of a deleted namespace all write to one ConfigMap.
-    let history_lock = Arc::new(tokio::sync::Mutex::new(()));
     while let Some(object) = deleted.recv().await {
         while farewells.try_join_next().is_some() {}
         if let Ok(pipeline) = object.0 {
             let context = context.clone();
-            let history_lock = history_lock.clone();
+
             farewells.spawn(async move {
                 let cluster = rabbitmq_cluster::resource_of(&pipeline);
                 retry_pipeline::deleted(pipeline.0.clone(), &context).await;
-                if retry_pipeline::leaves_unreplayed_queues(&pipeline) {
-                    let _only_writer = history_lock.lock().await;
-                    dlq_replay::finished_replays::remember_unused(&pipeline, &context).await;
-                }
                 if let Some(key) = cluster {
                     context.clusters.forget_unless(&key, || is_referred_to(&key, &context.store));
                 }

@@ -1,5 +1,6 @@
 //! Access to Kubernetes that the operator, the replay workers and the commands share.
 
+pub(crate) mod audit_records;
 pub(crate) mod aws_role;
 pub(crate) mod cluster_id;
 pub(crate) mod collector_spec;

@@ -12,7 +12,6 @@ use redrive_dead_letter::message::HeaderValue;
 use redrive_topology::model::QueueType::{self, Classic, Quorum};
 
 use crate::command::{Ended, feed, redrive};
-use crate::read_safety::answer_on_terminal;
 use crate::readable_queue::{fill, readable};
 use crate::support::Version::V43;
 use crate::support::{Vhost, header, in_vhost, open_channel};
@@ -58,7 +57,10 @@ async fn restored_dead_letter_equals_the_exported_one_and_is_not_copied_by_cc() 
         v.wait_ready("dlq", 1).await;
         let ended = run(&v, &["restore", "-"], "copy", &run(&v, &["export"], "dlq", "").out);
         assert!(ended.code == 0 && ended.err.contains("CC and BCC"), "{}", ended.err);
-        let [mut old, new] = [v.wait("dlq").await, v.wait("copy").await].map(convert::message);
+        let [mut old, mut new] = [v.wait("dlq").await, v.wait("copy").await].map(convert::message);
+        for name in ["x-redrive-restored-at", "x-redrive-restored-by", "x-redrive-restored-from"] {
+            new.properties.headers.as_mut().unwrap().remove(name).expect(name);
+        }
         let headers = old.properties.headers.as_mut().unwrap();
         headers.remove("CC");
         headers.insert("x-redrive-arrival-exchange".to_owned(), HeaderValue::from("amq.fanout"));
@@ -69,16 +71,20 @@ async fn restored_dead_letter_equals_the_exported_one_and_is_not_copied_by_cc() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn second_restore_on_a_terminal_adds_only_what_the_user_confirms() {
+async fn second_restore_adds_only_the_missing_messages_unless_duplicates_are_allowed() {
     in_vhost(V43, "restore-twice", async |v| {
         v.queue("dlq", Quorum, [("x-delivery-limit", (-1).into())]).await;
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/export.jsonl");
         assert_eq!(run(&v, &["restore", file, "--skip-lines", "2"], "dlq", "").code, 0);
-        let restore = command(&v, &["restore", file], "dlq");
 
-        for (answers, found, queued) in [("y\n", 2, 3), ("n\n", 3, 3), ("y\n", 3, 6)] {
-            let out = answer_on_terminal(&restore, V43, answers);
-            assert!(out.contains(&format!("already has {found} of these 3 messages")), "{out}");
+        for (flags, restored, queued) in [(&[][..], 1, 3), (&[], 0, 3), (&["--allow-duplicates"], 3, 6)] {
+            let ended = run(&v, &[&["restore", file], flags].concat(), "dlq", "");
+            assert!(
+                ended.out.contains(&format!("{restored} of 3 messages restored")),
+                "{}{}",
+                ended.out,
+                ended.err
+            );
             v.wait_ready("dlq", queued).await;
         }
     })
@@ -101,7 +107,7 @@ async fn headers_count_towards_the_byte_limit_of_a_quorum_queue() {
 
 /// The three bodies have nine bytes.
 #[rstest::rstest]
-#[case(&["restore", "-"], RELEASED, 1, "may not fit")]
+#[case(&["restore", "-", "--allow-duplicates"], RELEASED, 1, "may not fit")]
 #[case(&["replay", "--adaptive", "--dry-run"], "", 6, "near its limit")]
 #[tokio::test(flavor = "multi_thread")]
 async fn messages_missing_from_the_statistics_count_towards_the_byte_limit(

@@ -65,7 +65,10 @@ async fn deleted_auxiliary_objects_are_reported_and_repaired() {
     world.replay("r", without_wait()).await;
     world.until_phase("r", "Completed").await;
     until_recorded(&world, ORIGINALS, 1).await;
-    let before = world.broker.contents(&world.vhost).await;
+    world.until_replay("r", "is let go", |replay| replay.metadata.finalizers.is_none()).await;
+    let mut before = world.broker.contents(&world.vhost).await;
+    // That exchange ends with its queue, and the next replay declares it.
+    before.retain(|line| !line.contains(".redrive.keep"));
     world.assert_no_event("orders", "Drift").await;
 
     for (kind, name) in [("exchange", ERRORS), ("queue", ORIGINALS)] {
@@ -88,7 +91,7 @@ async fn originals_outlast_edits_and_their_queue_is_deleted_only_when_empty() {
     world.replay("r", without_wait()).await;
     world.until_phase("r", "Completed").await;
 
-    for policy in [json!({"originalsRetention": "1s"}), Value::Null] {
+    for policy in [json!({"originalsRetention": "1s"}), json!({"keepOriginals": false})] {
         world.edit("orders", json!({"replayPolicy": policy})).await;
         world.ready("orders").await;
         world.looked_at(2).await;
@@ -129,7 +132,7 @@ async fn queue_limit_delays_the_replay_and_leaves_the_pipeline_ready() {
 
     world.replay("r", without_wait()).await;
 
-    world.until_replay("r", "the limit", |replay| text_of(replay, "Succeeded").contains(ORIGINALS)).await;
+    world.until_replay("r", "the limit", |replay| text_of(replay, "Succeeded").contains("queue limit")).await;
     assert!(is_ready(&world.get("orders").await));
     world.broker.delete(&["vhost-limits", &world.vhost, "max-queues"]).await;
     world.until_phase("r", "Completed").await;

@@ -32,7 +32,7 @@ async fn console(world: &World, user: &str, verbs: &[&str]) -> Started {
     let secrets = if verbs.contains(&"create") { "secrets" } else { "configmaps" };
     let objects = json!({"apiVersion": "v1", "kind": "List", "items": [
         {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": {"name": user}, "rules": [
-            {"apiGroups": ["redrive.dev"], "resources": ["retrypipelines"], "verbs": ["get", "list"]},
+            {"apiGroups": ["redrive.dev"], "resources": ["retrypipelines", "auditrecordsets"], "verbs": ["get", "list"]},
             {"apiGroups": ["redrive.dev"], "resources": ["dlqreplays"], "verbs": verbs},
             {"apiGroups": [""], "resources": [secrets], "verbs": ["get"]},
         ]},
@@ -46,7 +46,7 @@ async fn console(world: &World, user: &str, verbs: &[&str]) -> Started {
     eventually("the role applies", async || {
         let (code, _, err) =
             crate::inspect::run(&["audit", "none", "-n", namespace, "--as", &name], &[]).await;
-        if code == 1 && err.contains("\"none\" not found") { Ok(()) } else { Err(err) }
+        if code == 1 && err.contains("no records of the replay") { Ok(()) } else { Err(err) }
     })
     .await;
     Started::new(

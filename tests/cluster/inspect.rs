@@ -29,6 +29,8 @@ pub(crate) async fn inspect(
 pub(crate) async fn run(arguments: &[&str], variables: &[(&str, &str)]) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(arguments);
+    // Each test is a process, and gets its own state directory.
+    command.env("XDG_STATE_HOME", format!("{}/state-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id()));
     command.envs(variables.iter().copied());
     // The test's operator and proxy must keep running meanwhile.
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();

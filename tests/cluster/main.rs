@@ -91,6 +91,7 @@ mod replay_returns;
 mod replay_routing_keys;
 mod replay_success;
 mod replay_sums;
+mod replay_undo;
 mod replicas;
 mod retrying;
 mod rights;

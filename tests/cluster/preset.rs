@@ -159,9 +159,10 @@ async fn imported_pipeline_with_the_preset_exports_and_edits(
     world.until_phase("edit", "AwaitingApproval").await;
     world.approve("edit", 1).await;
     world.until_phase("edit", "Completed").await;
-    world.until_messages(&[(DLQ, 0), (SOURCE, 1), (parking_lot, 1)]).await;
+    let originals = "orders.queue.redrive.originals";
+    world.until_messages(&[(DLQ, 0), (SOURCE, 1), (parking_lot, 0), (originals, 2)]).await;
     assert_eq!(wire.drain(SOURCE).await[0].data, br#"{"currency":"EUR"}"#);
-    let original = &wire.drain(parking_lot).await[0];
+    let original = &wire.drain(originals).await[1];
     assert_eq!((&*original.data, header(original, "tenant's").as_deref()), (BODY, Some("acme")));
     world.leave().await;
 }

@@ -26,7 +26,6 @@ async fn a_dry_run_ends_with_its_plan_and_moves_nothing() {
     assert_eq!(verdict_of(&replay, "Stalled"), "False Completed");
     world.until_messages(&[(DLQ, 5), (SOURCE, 0)]).await;
     // A dry run is not recorded, so it may be repeated.
-    assert_eq!(world.get("orders").await.status.unwrap().replays, []);
     world.leave().await;
 }
 
@@ -70,17 +69,16 @@ async fn replay_moves_its_selection_and_is_recorded_in_the_pipeline() {
     let summary = status.summary.unwrap();
     assert_eq!((summary.matched, summary.replayed, summary.failed), (12, 12, 0));
     assert!(summary.started.is_some_and(|started| started <= summary.finished));
-    assert_eq!(status.progress.unwrap().fence.unwrap().count, 12);
+    assert_eq!(status.progress.unwrap().checkpoint().fence.clone().unwrap().count, 12);
     assert_eq!(verdict_of(&replay, "Approved"), "True ApprovalNotRequired");
     for phase in ["Planning", "Running", "Completed"] {
         world.until_event("r", &format!("Normal {phase}")).await;
     }
-    let remembered = world
-        .until("orders", "remembers it", |pipeline| !pipeline.status.as_ref().unwrap().replays.is_empty())
-        .await;
-    let record = &remembered.status.unwrap().replays[0];
-    assert_eq!((record.name.as_str(), record.result.as_str(), record.moved), ("r", "Completed", 12));
-    assert!(!record.approved && record.spec_hash.len() == 64);
+    let record = world.until_remembered("r").await;
+    assert_eq!(
+        (record.result.unwrap().as_str(), record.moved, record.approved_by),
+        ("Completed", Some(12), None)
+    );
     // The finalizer is removed, and the replay is not written again.
     let done = world.until_replay("r", "is let go", |replay| replay.metadata.finalizers.is_none()).await;
     steadily("nothing is written after the end", Duration::from_secs(4), async || {
@@ -182,7 +180,7 @@ async fn a_finished_replay_is_remembered_when_its_pipeline_was_deleted() {
     world.ready("orders").await;
     world.broker.fill(&world.vhost, DLQ, 3).await;
     world.replay("r", json!({"ttlAfterFinished": "1s"})).await;
-    world.until_event("r", "Warning AlreadyRun: a replay of this name and spec has run before").await;
+    world.until_event("r", "Warning AlreadyRun: a replay of this name and spec ended as Completed").await;
     world.until_replay_is_gone("r").await;
     world.replay("other", json!({})).await;
     world.until_phase("other", "Completed").await;
@@ -259,8 +257,9 @@ async fn replay_resumes_after_an_operator_restart() {
     world.replay("r", json!({"pace": {"messagesPerSecond": 2, "batch": 5}})).await;
     let before = world.until_replay("r", "has moved something", |replay| moved(replay) >= 5).await;
     world.stop().await;
-    let fence =
-        |replay: &redrive_resources::DlqReplay| replay.status.clone().unwrap().progress.unwrap().fence;
+    let fence = |replay: &redrive_resources::DlqReplay| {
+        replay.status.clone().unwrap().progress.unwrap().checkpoint().fence.clone()
+    };
     // Messages that arrive meanwhile are beyond the fence.
     world.broker.fill(&world.vhost, DLQ, 4).await;
     world.start();

@@ -28,11 +28,8 @@ async fn replay_above_the_budget_moves_nothing_until_it_is_approved() {
     assert_eq!(verdict_of(&replay, "Succeeded"), "True Completed");
     assert_eq!(verdict_of(&replay, "Approved"), "True Approved");
     world.until_messages(&[(DLQ, 3), (SOURCE, 5)]).await;
-    let pipeline = world
-        .until("orders", "remembers it", |pipeline| !pipeline.status.as_ref().unwrap().replays.is_empty())
-        .await;
-    let record = &pipeline.status.unwrap().replays[0];
-    assert!(record.approved && record.moved == 5, "{record:?}");
+    let record = world.until_remembered("r").await;
+    assert!(record.approved_by.is_some() && record.moved == Some(5), "{record:?}");
     world.leave().await;
 }
 

@@ -45,9 +45,7 @@ async fn cancelled_replay_releases_its_messages_and_is_recorded() {
     let counts = format!("cancelled on request; {} of 50 planned messages were moved;", moved(&replay));
     assert!(text_of(&replay, "Succeeded").starts_with(&counts), "{replay:?}");
     all_there(&world, &replay, 50).await;
-    let record =
-        world.until("orders", "remembers it", |one| !one.status.as_ref().unwrap().replays.is_empty()).await;
-    assert_eq!(record.status.unwrap().replays[0].result.as_str(), "Cancelled");
+    assert_eq!(world.until_remembered("r").await.result.unwrap().as_str(), "Cancelled");
     world.leave().await;
 }
 
@@ -82,7 +80,8 @@ async fn suspended_replay_holds_no_messages_and_resumes_with_the_same_fence() {
         .map(|one| (one.generation, one.by.is_some(), one.settings.contains("suspend")))
         .collect();
     assert_eq!(found, [(1, false, false), (2, false, true), (3, true, false)], "{changes:?}");
-    let fence = |replay: &DlqReplay| replay.status.clone().unwrap().progress.unwrap().fence;
+    let fence =
+        |replay: &DlqReplay| replay.status.clone().unwrap().progress.unwrap().checkpoint().fence.clone();
     assert_eq!(fence(&done), fence(&held));
     world.until_messages(&[(DLQ, 0), (SOURCE, 100)]).await;
     world.leave().await;
@@ -106,11 +105,9 @@ async fn deleted_replay_releases_its_messages_and_is_recorded() {
     let world = slow("ro-delete", json!({}), 50).await;
     world.delete_replay("r").await;
     world.until_replay_is_gone("r").await;
-    let pipeline = world.get("orders").await;
-    let records = pipeline.status.unwrap().replays;
-    assert_eq!(records.len(), 1, "{records:?}");
-    assert_eq!((records[0].name.as_str(), records[0].result.as_str()), ("r", "Cancelled"));
-    let moved = u64::try_from(records[0].moved).unwrap();
+    let record = world.until_remembered("r").await;
+    assert_eq!(record.result.unwrap().as_str(), "Cancelled");
+    let moved = u64::try_from(record.moved.unwrap()).unwrap();
     assert!(moved > 0 && moved < 50, "{moved}");
     world.until_messages(&[(DLQ, 50 - moved), (SOURCE, moved)]).await;
     world.leave().await;

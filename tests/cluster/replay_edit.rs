@@ -1,11 +1,12 @@
 //! Replays that edit their messages.
 
 use futures::StreamExt;
+use redrive_resources::DlqReplay;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use crate::support::amqp::{Wire, header};
-use crate::support::replays::{DLQ, SOURCE, finding_of, text_of};
+use crate::support::replays::{DLQ, SOURCE, finding_of, phase_of, text_of};
 use crate::support::world::World;
 
 const ORIGINAL: &str = r#"{"id": 12345678901234567890123,  "currency": "ERU"}"#;
@@ -27,7 +28,7 @@ fn edit() -> Value {
 }
 
 #[tokio::test]
-async fn edit_is_refused_if_it_applies_to_no_message_or_uses_a_queue_of_another_pipeline() {
+async fn edit_moves_nothing_if_it_applies_to_no_message_or_uses_a_queue_of_another_pipeline() {
     let mut world = World::for_replays("re-refused").await;
     world.start();
     let policy = json!({"allowEdit": true, "allowBody": true});
@@ -39,11 +40,17 @@ async fn edit_is_refused_if_it_applies_to_no_message_or_uses_a_queue_of_another_
         )
         .await;
     publish(&world, "{}").await;
-    for (pipeline, why) in [("orders", "lacks the path"), ("bills", "belongs to a pipeline")] {
-        world.replay(pipeline, json!({"pipelineRef": {"name": pipeline}, "to": edit()["to"]})).await;
-        let result = text_of(&world.until_phase(pipeline, "PreflightFailed").await, "Succeeded");
-        assert!(result.contains(why), "{result}");
-    }
+    world.replay("orders", json!({"to": edit()["to"]})).await;
+    let result = text_of(&world.until_phase("orders", "PreflightFailed").await, "Succeeded");
+    assert!(result.contains("lacks the path"), "{result}");
+
+    world.broker.fill(&world.vhost, "bills.queue.dlq", 1).await;
+    let to = json!({"edited": {"removeHeaders": ["debug"]}});
+    world.replay("bills", json!({"pipelineRef": {"name": "bills"}, "to": to})).await;
+    let is_waiting = |replay: &DlqReplay| {
+        phase_of(replay) == "Scheduled" && text_of(replay, "Succeeded").contains("belongs to a pipeline")
+    };
+    world.until_replay("bills", "waits for another queue", is_waiting).await;
     world.leave().await;
 }
 
@@ -60,7 +67,9 @@ async fn edited_message_moves_only_after_its_original_is_kept() {
     let (queue, amqp) = (["queues", &world.vhost, "originals"], Wire::open(&world).await);
     world.broker.put(&queue, json!({"durable": true, "arguments": {"x-max-length": 0}})).await;
     world.replay("dropping", edit()).await;
-    world.until_phase("dropping", "PreflightFailed").await;
+    finding_of(&world.until_phase("dropping", "Scheduled").await, "OriginalsQueue");
+    world.edit_replay("dropping", json!({"cancel": true})).await;
+    world.until_phase("dropping", "Cancelled").await;
 
     world.broker.delete(&queue).await;
     let full = json!({"x-queue-type": "classic", "x-max-length": 1, "x-overflow": "reject-publish"});
@@ -68,7 +77,7 @@ async fn edited_message_moves_only_after_its_original_is_kept() {
     world.broker.fill(&world.vhost, "originals", 1).await;
     world.replay("r", edit()).await;
     world
-        .until_replay("r", "a pause", |replay| text_of(replay, "Succeeded").contains("refuses the originals"))
+        .until_replay("r", "a pause", |replay| text_of(replay, "Succeeded").contains("takes no copies"))
         .await;
     assert_eq!(amqp.ready(SOURCE).await, 0);
     let mut consumer = amqp.deliveries(SOURCE).await;

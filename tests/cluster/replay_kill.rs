@@ -59,7 +59,7 @@ fn check(copies: &Copies, run: &Run, replay: &DlqReplay, messages: usize, most: 
         copies.lost(messages).len(),
         copies.doubled(),
         progress.replayed,
-        progress.replayed + progress.under_way,
+        progress.replayed + progress.checkpoint().under_way,
     );
     assert!(copies.lost(messages).is_empty(), "{:?}", copies.lost(messages));
     assert!(copies.doubled() <= possible, "{progress:?}");
@@ -67,7 +67,7 @@ fn check(copies: &Copies, run: &Run, replay: &DlqReplay, messages: usize, most: 
     copies.assert_alike();
     assert_eq!(run.recorded(), copies.ids(), "what has moved is recorded");
     let (moved, counted) = (i64::try_from(messages).unwrap(), progress.replayed);
-    assert!(counted <= moved && moved <= counted + progress.under_way, "{progress:?}");
+    assert!(counted <= moved && moved <= counted + progress.checkpoint().under_way, "{progress:?}");
     assert!(
         counted + progress.uncounted.unwrap_or_default() >= moved,
         "each is in one of the numbers: {progress:?}"

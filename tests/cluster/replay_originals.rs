@@ -1,5 +1,6 @@
 //! Pipelines that keep the originals of all replays.
 
+use crate::replay_undo::undo;
 use serde_json::json;
 
 use crate::inspect::run;
@@ -23,7 +24,7 @@ async fn world_with_originals(purpose: &str, max_length: u32) -> World {
 }
 
 #[tokio::test]
-async fn replay_is_undone_from_its_originals() {
+async fn replay_is_undone_from_a_named_queue_of_originals() {
     let world = world_with_originals("ro-undo", 100).await;
     let guard = json!({"waitForReturns": "0s"});
     world.replay("r", json!({"guard": guard, "stringHeaders": true})).await;
@@ -34,18 +35,7 @@ async fn replay_is_undone_from_its_originals() {
     let amqp = Wire::open(&world).await;
     let replayed = amqp.drain(SOURCE).await;
     assert_eq!(header(&replayed[0], "x-redrive-replay-count").as_deref(), Some("1"));
-
-    let selector = format!("x-redrive-set-aside-by={}/r", world.namespace);
-    let secret = world.secret();
-    let broker = ["--broker", &secret["uri"], "--amqp", &secret["amqpUri"], "--vhost", &world.vhost];
-    let export = ["export", "--username", &secret["username"], "--queue", ORIGINALS, "--header", &selector];
-    let password = [("REDRIVE_BROKER_PASSWORD", secret["password"].as_str())];
-    let (code, exported, error) = run(&[&export[..], &broker].concat(), &password).await;
-    assert_eq!(code, 0, "{error}");
-    let file = format!("{}/{}.jsonl", env!("CARGO_TARGET_TMPDIR"), world.namespace);
-    std::fs::write(&file, exported).unwrap();
-    let (code, _, error) = run(&["restore", &file, "orders", "-n", &world.namespace], &[]).await;
-    assert_eq!(code, 0, "{error}");
+    assert_eq!(undo(&world, "r", "back", &[]).await, 3);
 
     world.replay("again", json!({"guard": guard})).await;
     assert_eq!(moved(&world.until_phase("again", "Completed").await), 3);
@@ -63,7 +53,7 @@ async fn discard_deletes_a_message_only_after_its_original_is_confirmed() {
     world.until_phase("r", "AwaitingApproval").await;
     world.approve("r", 3).await;
     let paused = world
-        .until_replay("r", "a pause", |replay| text_of(replay, "Succeeded").contains("refuses the originals"))
+        .until_replay("r", "a pause", |replay| text_of(replay, "Succeeded").contains("takes no copies"))
         .await;
     assert_eq!(moved(&paused), 0);
 
@@ -82,7 +72,7 @@ async fn discard_fails_if_the_pipeline_no_longer_keeps_the_originals_of_its_plan
     let world = world_with_originals("ro-changed", 100).await;
     world.replay("r", json!({"to": {"discard": {}}})).await;
     world.until_phase("r", "AwaitingApproval").await;
-    world.edit("orders", json!({"replayPolicy": {"keepOriginals": null}})).await;
+    world.edit("orders", json!({"replayPolicy": {"keepOriginals": false}})).await;
     world.approve("r", 3).await;
     let ended = world.until_phase("r", "Failed").await;
     assert!(text_of(&ended, "Succeeded").contains("keepOriginals has changed"));
@@ -126,8 +116,7 @@ async fn own_queue_keeps_originals_for_their_retention_even_under_a_dead_letter_
 
 #[tokio::test]
 async fn record_of_a_discard_without_a_copy_outlasts_the_replay_and_its_pipeline() {
-    let world =
-        World::with_dead_letters("ro-history", json!({"allowedTargets": ["WorkQueue", "Discard"]}), 3).await;
+    let world = World::with_dead_letters("ro-history", json!({"keepOriginals": false}), 3).await;
     world.replay("typo", json!({"select": {"causes": ["bcdfghjklm"]}})).await;
     let warning = world.until_event("typo", "the causes are").await;
     assert!(warning.contains("PreflightFailed") && warning.contains("no error recorded, 3"), "{warning}");
@@ -143,15 +132,15 @@ async fn record_of_a_discard_without_a_copy_outlasts_the_replay_and_its_pipeline
     world.delete("orders").await;
     world.until_gone("orders").await;
 
-    let (code, summary, error) = run(&["audit", "r", "-n", &world.namespace], &[]).await;
+    let (code, summaries, error) = run(&["audit", "-n", &world.namespace], &[]).await;
     assert_eq!(code, 0, "{error}");
-    let summary: serde_json::Value = serde_json::from_str(&summary).unwrap();
+    let summary: serde_json::Value = serde_json::from_str(summaries.lines().last().unwrap()).unwrap();
     let fields = ["requestedBy", "approvedBy", "justification", "moved", "result"].map(|name| &summary[name]);
     assert_eq!(
         json!(fields),
         json!(["requester", "approver@example.com", "the fix is deployed", 3, "Completed"])
     );
-    assert_eq!(run(&["audit", "-n", &world.namespace], &[]).await.1.lines().count(), 2);
+    assert_eq!(run(&["audit", "r", "-n", &world.namespace], &[]).await.1.matches("Discarded").count(), 3);
     world.leave().await;
 }
 

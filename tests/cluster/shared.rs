@@ -3,7 +3,6 @@
 use lapin::options::QueueDeclareOptions;
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ConnectionProperties};
-use redrive_topology::finding_code::FindingCode;
 use serde_json::{Value, json};
 
 use crate::support::amqp::Wire;
@@ -129,9 +128,6 @@ async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messa
     world.edit("orders", json!({"source": {"queue": {"type": null}}})).await;
     world.ready("orders").await;
     world.until_messages(&[(QUEUE, 3)]).await;
-    world.replay("first", json!({"dryRun": true})).await;
-    let plan = world.until_phase("first", "Completed").await.status.unwrap().plan.unwrap();
-    assert!(plan.findings.iter().all(|finding| finding.code != FindingCode::MayHaveRun), "{plan:?}");
     world.leave().await;
 }
 

@@ -49,7 +49,7 @@ async fn discarded_order_is_found_by_its_key_and_comes_back_alone_unless_bodies_
     let undone = tokio::task::spawn_blocking(move || Command::new("sh").args(["-c", &undo]).output());
     let undone = undone.await.unwrap().unwrap();
     assert!(undone.status.success(), "{undone:?}");
-    assert_eq!(wire.ready(DLQ).await, 1);
+    world.until_messages(&[(DLQ, 1)]).await;
     assert_eq!(search(&world, "orderId=4711").await["state"], "Waiting");
 
     world.edit("orders", json!({"replayPolicy": {"allowBody": false}})).await;
@@ -64,7 +64,7 @@ async fn discarded_order_is_found_by_its_key_and_comes_back_alone_unless_bodies_
 async fn replayed_order_is_found_by_a_key_that_audit_records_have_only_if_the_pipeline_lists_it() {
     let mut world = World::for_replays("story-key").await;
     world.start();
-    let spec = json!({"messageKey": {"body": "/orderId"}, "replayPolicy": {"preset": "OnCall"}});
+    let spec = json!({"messageKey": {"body": "/orderId"}, "replayPolicy": {"preset": "OnCall", "keepOriginals": false}});
     world.create_ready("orders", spec).await;
     let wire = Wire::open(&world).await;
     wire.publish_with_body("", DLQ, vec![BasicProperties::default()], br#"{"orderId":1}"#).await;
@@ -93,10 +93,10 @@ async fn replayed_order_is_found_by_a_key_that_audit_records_have_only_if_the_pi
 }
 
 #[tokio::test]
-async fn story_is_incomplete_after_a_deleted_discard_that_no_history_has() {
+async fn story_has_a_deleted_discard_that_neither_a_history_nor_an_original_has() {
     let mut world = World::for_replays("story-upgraded").await;
     world.start();
-    let policy = json!({"preset": "OnCall", "auditHeaders": ["/orderId"]});
+    let policy = json!({"preset": "OnCall", "keepOriginals": false, "auditHeaders": ["/orderId"]});
     world.create_ready("orders", json!({"messageKey": {"body": "/orderId"}, "replayPolicy": policy})).await;
     let wire = Wire::open(&world).await;
     wire.publish_with_body("", DLQ, vec![BasicProperties::default()], br#"{"orderId":4711}"#).await;
@@ -116,7 +116,7 @@ async fn story_is_incomplete_after_a_deleted_discard_that_no_history_has() {
     histories.delete("orders", &DeleteParams::default()).await.unwrap();
 
     let story = search(&world, "orderId=4711").await;
-    assert_eq!((&story["state"], &story["isIncomplete"]), (&json!("Replayed"), &json!(true)), "{story}");
+    assert_eq!((&story["state"], &story["isIncomplete"]), (&json!("Discarded"), &json!(null)), "{story}");
     wire.close().await;
     world.leave().await;
 }

@@ -37,15 +37,14 @@ async function restoreOnce(page, text) {
   const fromOtherPage = await page.request.post(page.url(), { headers: { origin: "null" } });
   assert.equal(fromOtherPage.status(), 403);
   await Promise.all([post(page, page.url()), post(page, page.url())]);
-  await see(page, /^3 of 3 messages restored/);
+  await see(page, /^0 of 3 messages restored \(3 already among/);
   await post(page, page.url());
   await check(page, "restore-result");
   await link(page, "Back to orders").click();
-  await see(page, "6 messages read");
+  await see(page, "3 messages read");
 
   await page.goto(form);
   await upload(page, text);
-  await see(page, "already restored");
   await button(page, "Cancel").click();
   await see(page, "No message was restored");
   await post(page, page.url());

@@ -282,7 +282,7 @@ async function restoreNeedsItsVerbAndAnotherUser(file) {
   await restorer.get(form, "Another user must approve");
   await restorer.get(`${PIPELINES}/unlisted/restore`, "counts as an edit");
   kubectl(["patch", "retrypipeline", "unlisted", "--type=merge", "-p", '{"spec":{"replayPolicy":{"audit":"Required"}}}']);
-  await restorer.get(`${PIPELINES}/unlisted/restore`, "writes no audit records");
+  await restorer.get(`${PIPELINES}/unlisted/restore`, "writes no records to the audit stream");
   await restorer.upload(`${PIPELINES}/bills/restore`, file, "another or an unknown work queue");
   const page = await restorer.upload(form, file, 303);
   await restorer.post(page, {}, "another user must approve");
@@ -328,7 +328,7 @@ try {
   await plansRevealNothingHidden();
   await approvalIsOffWithoutNames();
   await linksSurviveRestartAndRescan(links);
-  const file = await reader.post(`${ORDERS}/export?text=inner-body`, {}, 200);
+  const file = await reader.post(`${ORDERS}/export?text=order-body`, {}, 200);
   await editIsApprovedByAnotherUser();
   await restoreNeedsItsVerbAndAnotherUser(file);
   await revokedRightEndsAccessToCaches();

@@ -336,7 +336,7 @@ async function direct(address, vhost) {
   await button(page, "Start: delete 1 message").click();
   await reaches("Completed");
   assert.equal(await countLines("#archive", "fixed-"), 1);
-  await see(page, /redrive restore \S+ --broker '?http/);
+  await link(page, "Undo…").waitFor();
 
   for (const isCancelled of [true, false]) {
     await link(page, "Back to the queue").click();

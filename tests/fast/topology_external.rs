@@ -6,20 +6,20 @@ use redrive_testkit::world::Write;
 use redrive_topology::model::{Args, ObjectKey, Queue, QueueType};
 use redrive_topology::ownership::is_marked;
 use redrive_topology::validate::Pipeline;
-use serde_json::{Value, json};
+use serde_json::json;
 
 const PARKING_LOT: &str = "orders.redrive.parking";
 
-fn external(policy: &Value) -> Pipeline {
+fn external(has_parking_lot: bool) -> Pipeline {
     let spec = json!({
         "broker": {"secretRef": {"name": "rabbit"}}, "source": {"ownership": "External", "queue": {"name": "orders"}},
-        "deadLetter": {"ownership": "External", "name": "dead"}, "replayPolicy": policy,
+        "deadLetter": {"ownership": "External", "name": "dead", "parkingLot": has_parking_lot},
     });
     checked(&serde_json::from_value::<RetryPipelineSpec>(spec).unwrap().to_topology())
 }
 
-fn on_call() -> Pipeline {
-    external(&json!({"preset": "OnCall"}))
+fn with_parking_lot() -> Pipeline {
+    external(true)
 }
 
 fn with_queues(names: &[&str]) -> Lab {
@@ -41,8 +41,8 @@ fn deleted_with_the_pipeline(lab: &Lab) -> Vec<String> {
 fn only_the_parking_lot_is_marked_after_a_crash_at_any_write() {
     for writes in 0..6 {
         let mut lab = with_queues(&["orders", "dead"]);
-        lab.crash(&on_call(), writes, false);
-        assert_eq!(lab.settle(&on_call()).change_list.blocked, []);
+        lab.crash(&with_parking_lot(), writes, false);
+        assert_eq!(lab.settle(&with_parking_lot()).change_list.blocked, []);
         let marked = ["orders", "dead", PARKING_LOT].map(|queue| is_marked(&lab.world.observed, queue));
         assert_eq!(marked, [false, false, true]);
         assert_eq!(deleted_with_the_pipeline(&lab), [PARKING_LOT, "orders.return.replay"]);
@@ -50,38 +50,38 @@ fn only_the_parking_lot_is_marked_after_a_crash_at_any_write() {
 }
 
 #[test]
-fn parking_lot_is_kept_without_the_preset_and_reported_if_it_is_lost() {
+fn parking_lot_is_kept_without_its_setting_and_reported_if_it_is_lost() {
     let mut lab = with_queues(&["orders", "dead"]);
-    lab.settle(&on_call());
-    assert_eq!(lab.settle(&external(&Value::Null)).change_list.blocked, []);
+    lab.settle(&with_parking_lot());
+    assert_eq!(lab.settle(&external(false)).change_list.blocked, []);
     assert!(lab.world.observed.queues.contains_key(PARKING_LOT));
     lab.world.write(&Write::DeleteQueue(PARKING_LOT.to_owned())).unwrap();
-    assert_eq!(lab.diff(&on_call()).missing, [ObjectKey::Queue(PARKING_LOT.to_owned())]);
+    assert_eq!(lab.diff(&with_parking_lot()).missing, [ObjectKey::Queue(PARKING_LOT.to_owned())]);
 }
 
 #[test]
 fn existing_queue_with_the_name_of_the_parking_lot_is_never_deleted() {
     let mut lab = with_queues(&["orders", "dead", PARKING_LOT]);
-    lab.settle(&on_call());
+    lab.settle(&with_parking_lot());
     assert_eq!(deleted_with_the_pipeline(&lab), ["orders.return.replay"]);
 }
 
 #[test]
 fn parking_lot_of_another_pipeline_is_a_conflict_until_it_is_taken_over() {
     let mut lab = with_queues(&["orders", "dead"]);
-    let mut other = on_call();
+    let mut other = with_parking_lot();
     other.identity.cluster = "other".to_owned();
     lab.settle(&other);
     lab.inventory.clear();
-    let change_list = lab.diff(&on_call()).change_list;
+    let change_list = lab.diff(&with_parking_lot()).change_list;
     assert!(
         change_list.steps.is_empty() && change_list.blocked[0].why.contains("take-over: \"other/"),
         "{change_list}"
     );
 
-    let mut successor = on_call();
+    let mut successor = with_parking_lot();
     successor.identity.previous_owners =
         vec![[other.identity.cluster, other.identity.namespace, other.identity.name]];
     lab.settle(&successor);
-    assert_eq!(lab.diff(&on_call()).change_list.blocked, []);
+    assert_eq!(lab.diff(&with_parking_lot()).change_list.blocked, []);
 }

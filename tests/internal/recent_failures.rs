@@ -1,5 +1,6 @@
 //! The warning of a plan whose messages have just failed.
 
+use redrive_dead_letter::kept::OriginalsPlace;
 use redrive_topology::finding_code::FindingCode;
 use serde_json::json;
 
@@ -22,7 +23,7 @@ async fn replay_that_keeps_its_originals_gets_the_warning_too() {
     let fixture = MemoryFixture::new();
     fixture.dead_letter(orders(0..5)).await;
     let mut run = TestReplay::to_settings(&*fixture.client(), &fixture, &json!({}));
-    run.edit.get_or_insert_default().originals_queue = Some("originals".to_owned());
+    run.originals = Some(OriginalsPlace { queue: "originals".to_owned(), retention: None, max_bytes: None });
 
     let findings = TestReplay::plan_run(fixture.client(), run).await.unwrap().plan.shown.findings;
 

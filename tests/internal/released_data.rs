@@ -33,8 +33,12 @@ fn read(commit: &str, folder: &str, file: &str) -> String {
 
 /// Parses YAML or JSON, and checks that the result has every stored value.
 fn parse_whole<T: Serialize + DeserializeOwned>(text: &str) -> T {
-    let stored: Value = serde_yaml::from_str(text).unwrap();
+    let mut stored: Value = serde_yaml::from_str(text).unwrap();
     let parsed: T = serde_json::from_value(stored.clone()).unwrap();
+    // A checkpoint leaves out these counts if they are zero.
+    if let Some(progress) = stored.pointer_mut("/status/progress").and_then(Value::as_object_mut) {
+        progress.retain(|name, count| !["inFlight", "underWay"].contains(&name.as_str()) || *count != 0);
+    }
     let mut completed = json!(parsed);
     json_patch::merge(&mut completed, &stored);
     assert_eq!(json!(parsed), completed);

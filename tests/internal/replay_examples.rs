@@ -71,10 +71,9 @@ fn every_replay_example_has_a_test() {
 #[test]
 fn messages_are_deleted_only_where_the_pipeline_allows_it() {
     let replay: DlqReplay = documents("replay-discard").remove(0);
-    let problems = run(&replay, json!({})).unwrap_err();
+    let problems = run(&replay, json!({"allowedTargets": ["WorkQueue"]})).unwrap_err();
     assert_eq!(problems.iter().map(|problem| problem.field.as_str()).collect::<Vec<_>>(), ["to"]);
-    let allowed = json!({"allowedTargets": ["WorkQueue", "Discard"]});
-    let run = run(&replay, allowed).unwrap();
+    let run = run(&replay, json!({})).unwrap();
     assert_eq!(run.target, ReplayTarget::Discard);
     assert_eq!(run.criteria.message_ids.len(), 3);
 }

@@ -152,10 +152,10 @@ async fn other_readers_are_unknown_without_describe_on_all_groups() {
 async fn restore_needs_write_on_the_dead_letter_topic() {
     let OnCall { orders, user } = OnCall::create().await;
     let export = orders.export();
-    orders.run("restore", &[export]).fails().has("ACL Write");
+    orders.run("restore", &[export, "--allow-duplicates"]).fails().has("ACL Write");
 
     orders.kafka.allow(&user, Topic(&orders.dlt), &["WRITE"]).await;
-    orders.run("restore", &[export]).succeeds().has("unknown settings");
+    orders.run("restore", &[export, "--allow-duplicates"]).succeeds().has("unknown settings");
 
     assert_eq!(orders.bodies(&orders.dlt).await, ["a", "b", "a", "b"]);
 }

@@ -23,7 +23,7 @@ async fn search_finds_a_discarded_record_and_its_undo_adds_no_copy_to_a_compacte
     assert_eq!(story["events"][1]["justification"], "both are cancelled");
 
     let undo = Vec::from_iter(story["undoCommand"].as_str().unwrap().split(' ').skip(1));
-    for result in ["1 reopened in the ledger", "1 already among the dead letters"] {
+    for result in ["1 reopened in the ledger", "1 brought back before"] {
         Printed::of(&mut redrive(&undo)).succeeds().has(result);
         assert_eq!((orders.count(&[]), orders.bodies(&orders.dlt).await.len()), (1, 2));
     }
@@ -42,11 +42,7 @@ async fn record_without_an_archive_is_reopened_from_the_log_even_for_a_user_with
     orders.dead_letter(&["a", "b"]).await;
     let file = "--ledger-file=ledger";
     orders.replay(&[file, "--audit-file=elsewhere"]).succeeds();
-    orders
-        .run("inspect", &["--message-id=0:1"])
-        .fails()
-        .has("was replayed or discarded")
-        .has("| redrive restore -");
+    orders.run("inspect", &["--message-id=0:1"]).fails().has("Replayed by");
 
     let export = orders.run("export", &["--message-id=0:1"]).succeeds().out;
     Printed::from_output(feed(orders.command("restore").arg("-"), &export)).succeeds().has("1 reopened");
@@ -77,14 +73,16 @@ async fn reopening_is_removed_from_the_ledger_when_its_record_has_expired() {
 async fn console_tells_the_story_and_its_button_reopens_only_that_record() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["<b>", "other"]).await;
-    orders.run("replay", &["--yes", "--no-archive", "--to=discard"]).succeeds();
+    orders.run("replay", &["--yes", "--to=discard"]).succeeds();
     let mut command = redrive(&["console", "--allow-writes", "--broker", &orders.kafka.uri()]);
     keep_files_in(&mut command, &orders.directory);
     let console = Console::spawn(command).await;
 
     let page = console.page_with(&format!("/queues/-/{}?id=0:0", orders.dlt), "Undo the discard").await;
     assert!(page.contains("key=&lt;b&gt; (0:0)"), "{page}");
-    let restore = console.submit(&find(&page, r#"/queues/[^"]+/undo/[^"]+"#), "").await;
+    let restore = console
+        .submit(&find(&page, r#"/queues/[^"]+/undo/[^"]+"#), "name=undo&justification=a+mistake")
+        .await;
     console.page_with(&restore, "Restore 1 record").await;
     console.submit(&restore, "").await;
 

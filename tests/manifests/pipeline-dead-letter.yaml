@@ -125,11 +125,9 @@ manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: Externa
 refused:
   - 'spec.deadLetter: an additional queue belongs to one work queue: write {queue} in each name of additionalQueues'
 ---
-case: edits without a queue for the originals
+case: edits with no further setting
 base: pipeline
 manifest: {spec: {replayPolicy: {allowEdit: true}}}
-refused:
-  - 'spec: replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
 ---
 case: kept originals without a named queue
 base: pipeline
@@ -143,7 +141,7 @@ case: a retention for the originals in the user's queue
 base: pipeline
 manifest: {spec: {replayPolicy: {keepOriginals: true, originalsQueue: kept, originalsRetention: 14d}}}
 refused:
-  - 'spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention'
+  - 'spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: leave it out, or leave out originalsQueue'
 ---
 case: a trace link that is a script
 base: pipeline
@@ -199,11 +197,9 @@ manifest: {spec: {messageKey: {header: x-death}}}
 refused:
   - 'spec.messageKey.header: Redrive or the broker manages this header: leave it out'
 ---
-case: the preset without its parking lot
+case: the preset without a parking lot
 base: pipeline
 manifest: {spec: {replayPolicy: {preset: OnCall}, deadLetter: {parkingLot: false}}}
-refused:
-  - 'spec: the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
 ---
 case: the preset without edits and without a parking lot
 base: pipeline

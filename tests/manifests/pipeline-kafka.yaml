@@ -57,8 +57,6 @@ manifest: {spec: {replayPolicy: {preset: OnCall}}}
 case: on Kafka, edits without a topic for originals
 base: kafka
 manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: true}}}
-refused:
-  - "spec: edits need a topic for the original records, and Kafka has no parking lot: name an existing topic in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false"
 ---
 case: on Kafka, a space in a topic
 base: kafka
@@ -199,7 +197,6 @@ case: on Kafka, a retention of originals
 base: kafka
 manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
 refused:
-  - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
   - "spec: replayPolicy.originalsRetention does not apply to Kafka: leave it out"
 ---
 case: on Kafka, recent errors

@@ -81,8 +81,6 @@ manifest: {spec: {replayPolicy: {preset: OnCall}}}
 case: on NATS, edits
 base: nats
 manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: true}}}
-refused:
-  - "spec: a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and restore an edited export instead"
 ---
 case: on NATS, a work queue
 base: nats
@@ -94,7 +92,6 @@ case: on NATS, originals and header types
 base: nats
 manifest: {spec: {replayPolicy: {keepOriginals: true, originalsQueue: kept, stringHeaders: true}}}
 refused:
-  - "spec: replayPolicy.keepOriginals does not apply to NATS: leave it out"
   - "spec: replayPolicy.originalsQueue does not apply to NATS: leave it out"
   - "spec: replayPolicy.stringHeaders does not apply to NATS: leave it out"
 ---
@@ -182,9 +179,6 @@ refused:
 case: on NATS, a retention of originals
 base: nats
 manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
-refused:
-  - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
-  - "spec: replayPolicy.originalsRetention does not apply to NATS: leave it out"
 ---
 case: on NATS, recent errors
 base: nats

@@ -6,8 +6,6 @@ manifest: {spec: {broker: {sqs: {replayTargets: [repairs, "function:repair:live"
 case: on SQS, kept originals without a queue
 base: sqs
 manifest: {spec: {replayPolicy: {keepOriginals: true}}}
-refused:
-  - "spec: on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue"
 ---
 case: on SQS, FIFO queues with a Secret
 base: sqs
@@ -134,8 +132,6 @@ manifest: {spec: {replayPolicy: {preset: OnCall}}}
 case: on SQS, edits without a queue for originals
 base: sqs
 manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: true}}}
-refused:
-  - "spec: edits need a queue for the original messages, and SQS has no parking lot: name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false"
 ---
 case: on SQS, settings of a dead-letter queue
 base: sqs
@@ -182,7 +178,6 @@ case: on SQS, a retention of originals
 base: sqs
 manifest: {spec: {replayPolicy: {originalsRetention: 1d}}}
 refused:
-  - "spec: replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention"
   - "spec: replayPolicy.originalsRetention does not apply to SQS: leave it out"
 ---
 case: on SQS, recent errors

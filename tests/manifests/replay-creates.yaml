@@ -74,25 +74,25 @@ case: no origin queue
 base: replay
 manifest: {spec: {from: {}}}
 refused:
-  - 'spec.from: set exactly one of deadLetter, parkingLot, quarantine, queue'
+  - 'spec.from: set exactly one of deadLetter, originals, parkingLot, quarantine, queue'
 ---
 case: two origin queues
 base: replay
 manifest: {spec: {from: {deadLetter: {}, parkingLot: {}}}}
 refused:
-  - 'spec.from: set exactly one of deadLetter, parkingLot, quarantine, queue'
+  - 'spec.from: set exactly one of deadLetter, originals, parkingLot, quarantine, queue'
 ---
 case: no target
 base: replay
 manifest: {spec: {to: {}}}
 refused:
-  - 'spec.to: set exactly one of discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue'
+  - 'spec.to: set exactly one of deadLetter, discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue'
 ---
 case: two targets
 base: replay
 manifest: {spec: {to: {workQueue: {}, queue: {name: other}}}}
 refused:
-  - 'spec.to: set exactly one of discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue'
+  - 'spec.to: set exactly one of deadLetter, discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue'
 ---
 case: a quarantine without a category
 base: replay

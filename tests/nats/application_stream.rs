@@ -108,7 +108,7 @@ async fn restored_message_keeps_its_id_and_is_not_replayed_together_with_its_cop
     orders.nats.publish(&[with_id.with_header("x-original-subject", SUBJECT)]).await;
     let export = run(&orders, "export", &["--message-id=order-1"]).succeeds().out;
     std::fs::write(orders.directory.path().join("export.jsonl"), export).unwrap();
-    run(&orders, "restore", &["export.jsonl"]).succeeds();
+    run(&orders, "restore", &["export.jsonl", "--allow-duplicates"]).succeeds();
 
     replay(&orders, &["--message-id=order-1"]).fails().has("keeps only one");
 }

@@ -176,7 +176,7 @@ async fn inspect_shows_reasons_and_subjects_and_its_command_replays_a_restored_e
         .has("3 matches")
         .has("match subject:");
 
-    run(&orders, &format!("restore {} --queue {QUEUE}", orders.export())).succeeds();
+    run(&orders, &format!("restore {} --queue {QUEUE} --allow-duplicates", orders.export())).succeeds();
     let report = orders.inspect(&[]);
     let suggested = Vec::from_iter(report["causes"][0]["replayCommand"].as_str().unwrap().split(' ').skip(1));
     Printed::of(orders.redrive(&suggested).args(crate::orders::UNATTENDED)).succeeds();

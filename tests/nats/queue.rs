@@ -84,7 +84,7 @@ async fn restore_adds_nothing_to_a_queue_that_cannot_keep_everything(
     let file = orders.export();
     orders.nats.update_stream(DLQ_STREAM, change).await;
 
-    orders.run("restore", &[file]).fails().has(why);
+    orders.run("restore", &[file, "--allow-duplicates"]).fails().has(why);
 
     assert_eq!(sorted_bodies(&orders.nats.messages(DLQ_STREAM).await), ["a", "b"]);
 }

@@ -39,7 +39,7 @@ async fn restored_message_keeps_its_source_and_its_typed_attributes() {
     let used = Vec::from_iter(
         orders.sqs.used_permissions().await.into_iter().filter(|used| used.starts_with("sqs:")),
     );
-    assert_eq!(used, ["sqs:GetQueueAttributes", "sqs:GetQueueUrl", "sqs:SendMessage"]);
+    assert_eq!(used, ["sqs:GetQueueAttributes", "sqs:GetQueueUrl", "sqs:ReceiveMessage", "sqs:SendMessage"]);
 
     orders.replay(&[]).succeeds();
     let mut replayed = orders.sqs.take(orders.queue).await.remove(0);
@@ -59,7 +59,7 @@ async fn fifo_restore_keeps_the_order_and_is_never_deduplicated() {
     orders.sqs.set_faults(Faults::USUAL).await;
     for _ in 0..2 {
         orders.sqs.inject(Injection::new("SendMessageBatch", Effect::LoseResponse).times(1)).await;
-        orders.run("restore", &[file]).succeeds();
+        orders.run("restore", &[file, "--allow-duplicates"]).succeeds();
         assert_eq!(take_by_group(&orders).await, bodies);
     }
 }
@@ -124,7 +124,7 @@ async fn partial_discard_of_a_group_and_its_restore_warn_about_the_order() {
     orders.run("restore", &["archive.jsonl"]).succeeds().has("out of order");
     assert_eq!(take_by_group(&orders).await, ["a-second", "a-first"]);
     // The count is now zero, as it would be if it were late.
-    orders.run("restore", &["archive.jsonl"]).succeeds().has("out of order");
+    orders.run("restore", &["archive.jsonl", "--allow-duplicates"]).succeeds().has("out of order");
 }
 
 #[tokio::test]
@@ -137,10 +137,11 @@ async fn time_of_a_restore_is_no_sign_of_a_failure() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn restore_is_not_suggested_for_messages_that_came_back() {
+async fn restore_skips_the_messages_that_came_back() {
     let orders = Orders::create().await;
     orders.dead_letter(&Vec::from_iter(0..20)).await;
     let _consumer = orders.sqs.consume(orders.queue, |_| false);
-    let flags = ["--yes", "--wait-for-returns=2s", "--canary-tries=1"];
-    orders.run("replay", &flags).fails().has("would duplicate").lacks("redrive restore");
+    let flags = ["--yes", "--wait-for-returns=2s", "--canary-tries=1", "--archive=archive.jsonl"];
+    orders.run("replay", &flags).fails();
+    orders.run("restore", &["archive.jsonl"]).succeeds().has("already");
 }

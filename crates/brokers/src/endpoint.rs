@@ -1,5 +1,6 @@
 //! The address and the credentials of any broker, and the one place that creates its client.
 
+use redrive_replay::plan::settings::RunSettings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -175,6 +176,18 @@ impl BrokerEndpoint {
     }
 
     /// Nothing is resolved or connected yet.
+    /// The client with which a run reads and moves its messages.
+    pub fn client_for(&self, run: &RunSettings, guard: AddressGuard) -> Arc<dyn Broker> {
+        match (self, &run.undone_replay) {
+            #[cfg(feature = "kafka")]
+            (Self::Kafka { endpoint, options }, undone_replay @ Some(_)) => {
+                let options = KafkaOptions { undone_replay: undone_replay.clone(), ..options.clone() };
+                Kafka::client(endpoint.clone(), options, guard)
+            }
+            _ => self.client(guard),
+        }
+    }
+
     pub fn client(&self, guard: AddressGuard) -> Arc<dyn Broker> {
         match self {
             Self::RabbitMq(endpoint) => RabbitMq::client(endpoint.clone(), guard),

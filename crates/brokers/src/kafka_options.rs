@@ -25,6 +25,10 @@ pub struct KafkaOptions {
     /// The directory in which commands remember the names of ledger topics. It is never stored either.
     #[serde(skip)]
     pub ledger_names: Option<PathBuf>,
+    /// Makes the client show the records that this replay has settled in place of the dead letters, and reopen those that
+    /// a run settles. As `namespace/name`.
+    #[serde(skip)]
+    pub undone_replay: Option<String>,
     /// If it is empty, names and ledgers show which topics have dead letters.
     pub dead_letter_topics: BTreeSet<String>,
 }

@@ -1,4 +1,9 @@
-//! What a kept original records about the move for which it was kept. With that, a story needs no audit record.
+//! Kept originals: where they are, and what each records about its move. With that, a story needs no audit record.
+
+use crate::message::replay_header::{RESTORED_AT, RESTORED_BY, SET_ASIDE_AT, SET_ASIDE_BY, SUPERSEDED};
+use crate::time::to_epoch_millis;
+use jiff::Timestamp;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +15,10 @@ pub enum KeptOperation {
     Replay,
     Edit,
     Discard,
+    /// It keeps no original, because the message stays on the broker.
+    SetAside,
+    /// It keeps no original either.
+    Undo,
 }
 
 /// The value of the header `x-redrive-kept-for`, as JSON.
@@ -24,10 +33,26 @@ pub struct KeptFor {
     pub justification: String,
 }
 
+/// The queue that gets a copy of each message before the message is replayed or discarded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OriginalsPlace {
+    pub queue: String,
+    /// Set if Redrive declares the queue. In any other queue, its owner decides how long the copies stay.
+    pub retention: Option<Duration>,
+    /// `None` on a broker that copies can't fill.
+    pub max_bytes: Option<u64>,
+}
+
 /// A longer header is not Redrive's.
 const MAX_BYTES: usize = 16 << 10;
 
 impl KeptFor {
+    /// As in "restored by ann, approved by ben". `None` if the requester is unknown.
+    pub fn describe_users(&self) -> Option<String> {
+        let approver = self.approved_by.as_ref().map(|approver| format!(", approved by {approver}"));
+        Some(format!("{}{}", self.requested_by.as_ref()?, approver.unwrap_or_default()))
+    }
+
     pub fn read(properties: &Properties) -> Option<Self> {
         serde_json::from_str(properties.header(KEPT_FOR)?.as_text().filter(|text| text.len() <= MAX_BYTES)?)
             .ok()
@@ -41,7 +66,17 @@ impl KeptFor {
 
 /// Turns a kept original into an ordinary dead letter. Its expiration is the retention of the originals.
 pub fn release(properties: &mut Properties) {
-    if properties.headers.as_mut().is_some_and(|headers| headers.remove(KEPT_FOR).is_some()) {
+    let Some(headers) = &mut properties.headers else { return };
+    if headers.remove(KEPT_FOR).is_some() {
+        headers.retain(|name, _| ![SET_ASIDE_AT, SET_ASIDE_BY, SUPERSEDED].contains(&name.as_str()));
         properties.expiration = None;
     }
+}
+
+/// Records in a message that an undo or a restore has brought it back. All consumers accept strings.
+pub fn mark_restored(properties: &mut Properties, users: Option<&str>, now: Timestamp) {
+    let headers = properties.headers.get_or_insert_default();
+    headers.insert(RESTORED_AT.to_owned(), to_epoch_millis(now).to_string().as_str().into());
+    headers.remove(RESTORED_BY);
+    headers.extend(users.map(|users| (RESTORED_BY.to_owned(), users.into())));
 }

@@ -27,6 +27,7 @@ pub mod inspection;
 pub mod kafka;
 pub mod keys;
 pub mod nats;
+pub mod originals;
 pub mod plan;
 pub mod policy;
 pub mod recovery;

@@ -39,6 +39,12 @@ pub const TEST_NOW: &str = "redrive.dev/test-now";
 pub const RECOVERY_OF: &str = "redrive.dev/recovery-of";
 /// A label of the DlqReplays that one `redrive replay --selector` or `--all` has created.
 pub const BATCH: &str = "redrive.dev/batch";
+/// A label of an AuditRecordSet: the name of its pipeline.
+pub const RECORDS_OF_PIPELINE: &str = "redrive.dev/pipeline";
+/// A label of an AuditRecordSet: the name of its replay.
+pub const RECORDS_OF_REPLAY: &str = "redrive.dev/replay-name";
+/// On an AuditRecordSet: the size of its records, by which the operator limits their total.
+pub const RECORDS_BYTES: &str = "redrive.dev/bytes";
 /// A finalizer of a RetryPipeline: the operator first applies the deletion policy on the broker.
 pub const CLEANUP_FINALIZER: &str = "redrive.dev/cleanup";
 /// A finalizer of a DlqReplay: the operator first stops its worker.

@@ -254,6 +254,8 @@ words! {
         Unroutable,
         /// The audit stream accepts no records.
         AuditStreamUnavailable,
+        /// The API server accepts no AuditRecordSet, or the replay has too many records for it.
+        AuditRecordsRefused,
         /// A check before the start found a danger.
         PreflightFailed,
         /// The pipeline doesn't exist.

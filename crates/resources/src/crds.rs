@@ -1,5 +1,6 @@
 //! The custom resource definitions as files.
 
+use super::audit_record_set::AuditRecordSet;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::CustomResourceExt;
 
@@ -13,12 +14,12 @@ const HEADER: &str =
 
 /// The definitions of all kinds.
 pub fn all() -> Vec<CustomResourceDefinition> {
-    required().into_iter().chain([CauseNoteSet::crd(), ReplayHistory::crd()]).collect()
+    required().into_iter().chain([AuditRecordSet::crd(), CauseNoteSet::crd()]).collect()
 }
 
 /// The definitions that the operator needs.
 pub fn required() -> Vec<CustomResourceDefinition> {
-    vec![DlqReplay::crd(), RetryPipeline::crd()]
+    vec![DlqReplay::crd(), ReplayHistory::crd(), RetryPipeline::crd()]
 }
 
 /// Renders one file per kind: its name, such as `redrive.dev_retrypipelines.yaml`, and its YAML.

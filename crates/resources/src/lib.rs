@@ -9,6 +9,7 @@
 //! It uses no client. The controller performs the checks that need the broker or expanded templates.
 
 pub mod annotations;
+pub mod audit_record_set;
 pub mod cause_notes;
 pub mod conditions;
 pub mod crds;

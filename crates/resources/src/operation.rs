@@ -14,6 +14,8 @@ pub enum ReplayOperation {
     SetAside,
     /// They are deleted.
     Discard,
+    /// The kept originals of an earlier replay or discard become dead letters again.
+    Undo,
 }
 
 impl ReplayOperation {
@@ -23,6 +25,7 @@ impl ReplayOperation {
             Self::Replay => "Replay",
             Self::SetAside => "SetAside",
             Self::Discard => "Discard",
+            Self::Undo => "Undo",
         }
     }
 
@@ -32,6 +35,7 @@ impl ReplayOperation {
             Self::Replay => "replay",
             Self::SetAside => "set-aside",
             Self::Discard => "discard",
+            Self::Undo => "undo",
         }
     }
 
@@ -41,6 +45,7 @@ impl ReplayOperation {
             Self::Replay => "replay",
             Self::SetAside => "set aside",
             Self::Discard => words.delete,
+            Self::Undo => "restore",
         }
     }
 
@@ -50,6 +55,7 @@ impl ReplayOperation {
             Self::Replay => "moved",
             Self::SetAside => "set aside",
             Self::Discard => words.deleted,
+            Self::Undo => "restored",
         }
     }
 }

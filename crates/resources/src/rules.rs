@@ -157,7 +157,7 @@ pub(crate) const RECOVERY_NEEDS_TARGET: &str =
 
 pub const RECENT_ERRORS_NEED_RETRIES: &str = "recentErrors explains the messages in the retry queues of the modes Broker and Application: leave it out, or use one of these modes";
 
-const PIPELINE: [(&str, &str); 19] = [
+const PIPELINE: [(&str, &str); 16] = [
     (
         concat!(
             "!has(self.recentErrors) || !self.recentErrors || (",
@@ -169,34 +169,8 @@ const PIPELINE: [(&str, &str); 19] = [
         RECENT_ERRORS_NEED_RETRIES,
     ),
     (
-        concat!(
-            unset!("replayPolicy", "preset"),
-            " || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || ",
-            unset!("deadLetter", "parkingLot"),
-            " || self.deadLetter.parkingLot"
-        ),
-        PRESET_NEEDS_QUEUE,
-    ),
-    (
-        concat!(
-            unset!("replayPolicy", "keepOriginals"),
-            " || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue) || !has(self.broker.sqs)"
-        ),
-        KEEP_ORIGINALS_NEEDS_QUEUE,
-    ),
-    (
-        concat!(
-            unset!("replayPolicy", "originalsRetention"),
-            " || has(self.replayPolicy.keepOriginals) && self.replayPolicy.keepOriginals && !has(self.replayPolicy.originalsQueue)"
-        ),
+        concat!(unset!("replayPolicy", "originalsQueue"), " || !has(self.replayPolicy.originalsRetention)"),
         RETENTION_NEEDS_OWN_QUEUE,
-    ),
-    (
-        concat!(
-            unset!("replayPolicy", "allowEdit"),
-            " || !self.replayPolicy.allowEdit || has(self.replayPolicy.preset) || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot"
-        ),
-        EDIT_NEEDS_QUEUE,
     ),
     (
         concat!(
@@ -449,10 +423,8 @@ const REPLAY_IMMUTABLE: [&str; 22] = [
     "justification",
 ];
 
-pub const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
-pub const PRESET_NEEDS_QUEUE: &str = "the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false";
-pub(crate) const KEEP_ORIGINALS_NEEDS_QUEUE: &str = "on SQS, replayPolicy.keepOriginals needs a queue for the original messages: create one, and name it in replayPolicy.originalsQueue";
-pub const RETENTION_NEEDS_OWN_QUEUE: &str = "replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: set keepOriginals and leave out originalsQueue, or leave out originalsRetention";
+pub const RETENTION_NEEDS_OWN_QUEUE: &str = "replayPolicy.originalsRetention applies to the queue that Redrive declares for originals: leave it out, or leave out originalsQueue";
+pub(crate) const UNDO_TARGET: &str = "only an undo moves messages to the dead-letter queue, and it has no other target: write from.originals, and leave out to";
 pub(super) const EMPTY_EDIT: &str = "the edit changes nothing: write setHeaders, removeHeaders or patch";
 pub(super) const HEADER_NAME: &str = "a header's name has 1 to 127 bytes, and no control characters";
 pub(super) const HEADER_TWICE: &str = "a header is set or removed twice: name it once";
@@ -542,6 +514,14 @@ pub(super) fn dlq_replay() -> Value {
         {
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))",
             "message": ADAPTIVE_NEEDS_CONSUMERS,
+        },
+        {
+            "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.from) && has(self.from.originals))",
+            "message": ADAPTIVE_NEEDS_CONSUMERS,
+        },
+        {
+            "rule": "!has(self.to) || has(self.to.deadLetter) == (has(self.from) && has(self.from.originals))",
+            "message": UNDO_TARGET,
         },
     ])
 }

@@ -34,7 +34,8 @@ pub(crate) fn has_originals_queue(pipeline: &Pipeline, observed: &Observed, inve
     let Some(name) = pipeline.originals_queue() else { return false };
     let object = Destination::Queue(name);
     let Some(found) = observed.queues.get(object.name()) else {
-        return pipeline.is_originals_queue_requested || is_recorded(&object.key(), inventory);
+        return pipeline.requested_queue.as_deref() == Some(object.name())
+            || is_recorded(&object.key(), inventory);
     };
     let ownership = marker_ownership(observed, &object, &pipeline.identity);
     purpose_of(object.name(), found).is_some() && !matches!(ownership, MarkerOwnership::Foreign { .. })

@@ -80,10 +80,10 @@ impl Diff {
         has_switch
     }
 
-    /// Reduces the change list to the declaration of the queue of originals, which a replay has requested. The next
+    /// Reduces the change list to the declaration of the queue that a replay has requested. The next
     /// comparison finds all other differences.
-    pub fn keep_only_originals_queue(&mut self, context: &ComparisonInput<'_>) {
-        let key = context.pipeline.originals_queue().map(ObjectKey::Queue);
+    pub fn keep_only_requested_queue(&mut self, context: &ComparisonInput<'_>) {
+        let key = context.pipeline.requested_queue.clone().map(ObjectKey::Queue);
         let declares_it = |planned: &StagedStep| {
             matches!(planned.step, Step::CreateQueue { .. }) && planned.step.object() == key
         };

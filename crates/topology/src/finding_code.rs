@@ -327,16 +327,26 @@ documented_names! {
         EditNotApplicable,
         /// The edit sets a header whose name the broker does not accept, so the replay can't start. Use another name.
         InvalidHeaderName,
-        /// The discard deletes the messages permanently, and keeps no copy. To be able to undo it, export the messages
-        /// first. On RabbitMQ and SQS, you can set the pipeline's `replayPolicy.keepOriginals` instead.
+        /// The replay or discard keeps no copy of some messages, so it can't be undone for them. Either the pipeline has
+        /// `replayPolicy.keepOriginals: false`, or the queue for the originals can't take them and messages that fail
+        /// again provably return to the dead-letter queue. The finding has the reason and the remedy.
         NoCopyKept,
-        /// The replay saves a copy of each original message in the queue that the finding names, so that you can undo
-        /// the replay. No action is needed.
+        /// The originals stay in the place and for the time that the finding names, so that `redrive undo` can bring
+        /// them back. No action is needed.
         OriginalsKept,
-        /// The queue that should keep the original messages is missing, is also the target, or could lose messages. The
-        /// replay is refused, and `acceptLoss` does not override that. Repair the queue as the finding describes, or
-        /// name another queue in the pipeline's `replayPolicy.originalsQueue`.
+        /// The queue that should keep the originals is missing, full, forbidden or unsafe, and a message could be lost
+        /// without its copy. The replay waits until you repair that as the finding describes. On SQS, and if the queue is
+        /// also the target, the replay is refused. `acceptLoss` does not override that.
         OriginalsQueue,
+        /// This undo brings back messages that consumers have already received. If you replay them, or recovery does,
+        /// consumers get them a second time.
+        AlreadyDelivered,
+        /// The undo leaves some originals, because their messages are dead letters again, or a later replay or discard
+        /// has taken them. To bring those back, undo that later one.
+        AlreadyBack,
+        /// The replay that is to be undone is unknown, or none of its originals is left. Check its name with
+        /// `redrive audit`. Originals expire after `replayPolicy.originalsRetention`.
+        NothingToUndo,
     }
 
     "Plans, approvals and audit records" {
@@ -353,9 +363,8 @@ documented_names! {
         /// `replayPolicy.auditHeaders` lists a message key that is in the body, but the pipeline does not allow reading
         /// bodies. Audit records therefore omit the key. Set `replayPolicy.allowBody` to record it.
         KeyOmitted,
-        /// The replay was created at about the time when its pipeline took over the queues, as after a restore from a
-        /// backup, so it may have run before. It therefore needs an approval. If it has not run, approve it, or create
-        /// it again after the time in the finding.
+        /// Only in plans of earlier versions: the replay was created at about the time when its pipeline took over the
+        /// queues, so it may have run before. It therefore needs an approval.
         MayHaveRun,
         // A plan with this finding has to stay exact.
         /// This automatic replay leaves out the messages that belong to other replays which are paused or await

@@ -202,8 +202,14 @@ pub(crate) fn without_generation(name: &str) -> (&str, u32) {
 
 /// Follows the work queue's name in the parking lot of an External DLQ. Several pipelines can share that DLQ, and its
 /// application may have a parking lot of its own.
-pub(crate) const EXTERNAL_PARKING_SUFFIX: &str = ".redrive.parking";
+pub const EXTERNAL_PARKING_SUFFIX: &str = ".redrive.parking";
 
+const ORIGINALS_EXCHANGE_SUFFIX: &str = ".redrive.keep";
+
+/// The exchange that leads only to this queue of originals, so that publishing needs no right on the default exchange.
+pub fn originals_exchange(originals_queue: &str) -> Option<String> {
+    Some(format!("{}{ORIGINALS_EXCHANGE_SUFFIX}", originals_queue.strip_suffix(ORIGINALS_SUFFIX)?))
+}
 #[cfg(test)]
 mod tests {
     use super::*;

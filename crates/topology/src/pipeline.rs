@@ -72,8 +72,8 @@ pub struct Pipeline {
     pub pauses_retries: bool,
     /// Whether `pauses_retries` has changed since the last write, so that a difference in the retry rules is no drift.
     pub switches_retries: bool,
-    /// Whether a replay waits for the queue of originals.
-    pub is_originals_queue_requested: bool,
+    /// The queue of originals or the parking lot, while a replay waits for its declaration.
+    pub requested_queue: Option<String>,
 }
 
 impl Pipeline {

@@ -60,7 +60,7 @@ pub fn validate(identity: Identity, spec: PipelineSpec) -> Result<Pipeline, Vec<
         dlq,
         source_arguments: Args::new(),
         shares_dlq: false,
-        is_originals_queue_requested: false,
+        requested_queue: None,
         pauses_retries: false,
         switches_retries: false,
     };

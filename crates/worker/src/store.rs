@@ -1,5 +1,6 @@
 //! Where a worker saves its progress and gets its controls.
 
+use crate::audit::AuditRecord;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use redrive_replay::settings::ReplayControls;
@@ -13,6 +14,13 @@ pub trait ReplayStore: Send + Sync {
 
     /// Replaces the progress, and returns once it is durable.
     fn save_progress<'a>(&'a self, progress: &'a ReplayProgress) -> BoxFuture<'a, Result<(), StoreError>>;
+
+    /// Adds audit records that no stream or file has, and returns once they are durable. Returns the reason instead if the
+    /// store will never take them.
+    fn save_records<'a>(
+        &'a self,
+        records: &'a [AuditRecord],
+    ) -> BoxFuture<'a, Result<Option<String>, StoreError>>;
 
     /// The current directive, followed by each later one.
     fn directives(&self) -> BoxStream<'static, Directive>;

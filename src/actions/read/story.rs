@@ -10,14 +10,12 @@ pub(crate) mod fuzz;
 mod newer_records;
 mod queues;
 
-use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use redrive_brokers::interface::{Broker, RecordStream};
-use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::inspection::story::{MessageStory, StoryEvidence, StoryState};
 use redrive_resources::MessageKey;
@@ -70,16 +68,6 @@ pub(crate) struct StoryReport {
     /// Whether a move of a known replay has no record among the searched ones.
     #[serde(skip)]
     pub(crate) lacks_records: bool,
-    /// By the fingerprint of an undo's source: how it can be exported. Missing if the user may not see all of it.
-    #[serde(skip)]
-    pub(crate) exports: HashMap<Fingerprint, UndoExport>,
-}
-
-#[derive(Debug)]
-pub(crate) enum UndoExport {
-    /// A complete export for each identical message.
-    Lines(Vec<u8>),
-    TooLarge,
 }
 
 type SharedCollector = Arc<Mutex<StoryCollector>>;
@@ -97,7 +85,7 @@ impl StorySearch<'_> {
         if let Some(replays) = replays {
             self.search_audit_records(replays, &collector).await;
         }
-        self.read_reopenings(&collector).await;
+        self.read_ledger(&collector).await;
         Box::pin(self.search_newer_records(&collector)).await;
         let words = self.broker.capabilities().words;
         let mut report = collector.lock().take_report(&self.queue.name, words);
@@ -118,7 +106,7 @@ impl StorySearch<'_> {
         let spec = &self.queue.pipeline.as_ref()?.spec;
         let search = self.query.search.as_ref()?;
         let is_kept = self.broker.capabilities().has_ledger
-            || spec.replay_policy.as_ref().is_some_and(|policy| policy.keep_originals);
+            || spec.replay_policy.as_ref().is_none_or(|policy| policy.keeps_originals());
         if is_kept {
             return None;
         }
@@ -127,10 +115,7 @@ impl StorySearch<'_> {
             (Some(MessageKey::Body(name) | MessageKey::Header(name)), Some(_)) => {
                 format!("search for the message id, or add {name} to replayPolicy.auditHeaders")
             }
-            _ if spec.broker.keeps_originals() => {
-                "search for the message id, or set replayPolicy.keepOriginals".to_owned()
-            }
-            _ => "search for the message id".to_owned(),
+            _ => "search for the message id, or remove replayPolicy.keepOriginals".to_owned(),
         };
         Some(format!(
             "the content of replayed and discarded messages, which the pipeline does not keep ({remedy})"

@@ -89,7 +89,9 @@ impl PlanListing {
             let limits = replay.message_limit().into_iter().chain(limit);
             limits.fold(replay.planned_matches().unwrap_or_default(), i64::min)
         };
-        if !is_small_plan(replays.iter().map(|replay| count(replay)).sum()) {
+        // The listing reads the dead letters, among which the messages of an undo are not.
+        let is_undo = replays.iter().any(|replay| replay.spec.undone_replay().is_some());
+        if is_undo || !is_small_plan(replays.iter().map(|replay| count(replay)).sum()) {
             return Ok(None);
         }
         let mut planned = Vec::new();

@@ -10,6 +10,8 @@ use redrive_replay::inspection::export::ExportLineError;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestoreError {
+    #[error("the audit file of the restore can't be written: {0}")]
+    Journal(#[source] std::io::Error),
     #[error("the export can't be read: {0}")]
     Unreadable(#[from] io::Error),
     #[error("line {0}: {1}")]

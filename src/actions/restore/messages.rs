@@ -1,17 +1,20 @@
 //! Turns the lines of an export into the messages that a restore publishes.
 
+use jiff::Timestamp;
+use redrive_dead_letter::rewrite::header::RESTORED_FROM;
+use redrive_replay::originals::content_link;
+use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_brokers::interface::{AppendedMessage, Capabilities, LoggedMessage, QueueWriter};
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_dead_letter::message::{Message, Properties, size};
-use redrive_dead_letter::rewrite::header::RESTORED_BY;
 use redrive_dead_letter::{kept, relocate};
 use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
 
 use super::error::RestoreError;
-use super::file::ExportFile;
 use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::export_file::ExportFile;
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
     64 bits, strings that are not UTF-8 become byte arrays, and a table whose only key is base64, timestamp or decimal \
@@ -65,20 +68,31 @@ pub(crate) struct CheckedExport {
 #[derive(Default)]
 pub(super) struct LoggedLines {
     pub(super) messages: Vec<LoggedMessage>,
-    /// The line number and the size of each message.
-    pub(super) lines: Vec<(u64, RestoreTotals)>,
+    pub(super) lines: Vec<LineIdentity>,
 }
 
-/// Messages to publish, and their line numbers.
+/// Messages to publish, and their lines.
 #[derive(Default)]
 pub(super) struct RestoreBatch {
     pub(super) messages: Vec<AppendedMessage>,
-    pub(super) lines: Vec<u64>,
+    pub(super) lines: Vec<LineIdentity>,
+}
+
+/// What recognises the message of a line in a queue, and the line in the record of an earlier restore.
+pub(super) struct LineIdentity {
+    pub(super) number: u64,
+    pub(super) size: RestoreTotals,
+    pub(super) message_id: Option<String>,
+    pub(super) exported: Fingerprint,
+    pub(super) content: u64,
+    pub(super) unmarked: u64,
+    /// `None` if the same line can stand for a later discard of its message.
+    pub(super) hash: Option<String>,
 }
 
 struct RestoredMessage {
     prepared: AppendedMessage,
-    exported: Fingerprint,
+    line: LineIdentity,
     /// Set for an unedited record of the queue's own log.
     logged: Option<LoggedMessage>,
     line_bytes: usize,
@@ -94,6 +108,12 @@ pub(crate) struct ExportMessages {
     pub(crate) queue: ReadableQueue,
     /// The users to name in each message, if they don't publish with their own broker credentials.
     pub(crate) restored_by: Option<String>,
+    /// The file's name without its directory. `None` for a pipe and an upload.
+    pub(crate) file_name: Option<String>,
+    /// Whether the file is an archive, whose messages are known to have left the queue. Identical ones may have stayed.
+    pub(crate) has_left_queue: bool,
+    /// When the restore began.
+    pub(crate) time: Timestamp,
 }
 
 impl ExportMessages {
@@ -115,11 +135,10 @@ impl ExportMessages {
             let loss = writer
                 .check_content(&message.prepared)
                 .map_err(|why| RestoreError::Unsendable(self.file.line, why))?;
-            let size = RestoreTotals::of(&message.prepared);
-            checked.totals.add(size);
+            checked.totals.add(message.line.size);
             if let Some(record) = message.logged {
                 logged.messages.push(record);
-                logged.lines.push((self.file.line, size));
+                logged.lines.push(message.line);
             }
             for warning in message.warnings.into_iter().chain(loss) {
                 *checked.warnings.entry(warning).or_default() += 1;
@@ -134,31 +153,75 @@ impl ExportMessages {
         Ok((checked, logged))
     }
 
-    /// The number and the size of each line whose message is in the queue, as it was exported or as a restore has published it.
-    pub(super) fn find_queued(
+    /// The lines that meet a condition. Then rewinds to the first message.
+    pub(super) fn find_lines(
         &mut self,
         writer: &dyn QueueWriter,
-        mut is_queued: impl FnMut(Fingerprint) -> bool,
-    ) -> Result<Vec<(u64, RestoreTotals)>, RestoreError> {
+        mut is_wanted: impl FnMut(&LineIdentity) -> bool,
+    ) -> Result<Vec<LineIdentity>, RestoreError> {
         let unused_reader = self.reader.clone();
-        let mut found = Vec::new();
-        while let Some(RestoredMessage { prepared, exported, .. }) = self.next_message(writer)? {
-            let size = RestoreTotals::of(&prepared);
-            let AppendedMessage { origin, properties, body } = prepared;
-            let restored = Message {
-                origin,
-                routing_key: self.queue.name.clone(),
-                properties,
-                body,
-                ..Message::default()
-            };
-            if is_queued(Fingerprint::of(&restored)) || is_queued(exported) {
-                found.push((self.file.line, size));
+        if self.from_line > 1 {
+            // `is_wanted` counts identical messages, so it must also see those before the line at which the restore continues.
+            self.file.seek_line(1)?;
+            self.reader = ExportReader::new(1, true).allowing_edits(true);
+            while let Ok(Some(RestoredMessage { line, .. })) = self.next_message(writer)
+                && line.number < self.from_line
+            {
+                is_wanted(&line);
             }
+            self.file.seek_line(self.from_line)?;
+            self.reader = unused_reader.clone();
+        }
+        let mut found = Vec::new();
+        while let Some(RestoredMessage { line, .. }) = self.next_message(writer)? {
+            found.extend(Some(line).filter(&mut is_wanted));
         }
         self.file.seek_line(self.from_line)?;
         self.reader = unused_reader;
         Ok(found)
+    }
+
+    /// Leaves out the lines whose messages don't meet a condition, and returns the number of the others.
+    pub(crate) fn retain(
+        &mut self,
+        mut is_wanted: impl FnMut(&Message) -> bool,
+    ) -> Result<u64, RestoreError> {
+        let mut reader = self.reader.clone();
+        let mut count = 0;
+        self.file.seek_line(self.from_line)?;
+        while let Some(text) = self.file.next_line()? {
+            let line =
+                reader.read_line(&text).map_err(|error| RestoreError::InvalidLine(self.file.line, error))?;
+            if !self.skipped_lines.contains(&self.file.line) && is_wanted(&line.message) {
+                count += 1;
+            } else {
+                self.skipped_lines.insert(self.file.line);
+            }
+        }
+        Ok(count)
+    }
+
+    /// A log's record stays the same when it is reopened, so there only the file's name tells two discards apart.
+    fn hash_line(&self, text: &[u8], is_logged: bool) -> Option<String> {
+        let name = if is_logged { self.file_name.as_deref()? } else { "" };
+        Some(format!("{:.32x}", Sha256::new().chain_update(name).chain_update(text).finalize()))
+    }
+
+    /// Records the restore in the message, unless its headers have no room for that.
+    fn mark(&self, properties: &mut Properties, exported: Fingerprint, writer: &dyn QueueWriter) {
+        let mut marked = properties.clone();
+        kept::mark_restored(
+            &mut marked,
+            Some(self.restored_by.as_deref().unwrap_or(writer.user())),
+            self.time,
+        );
+        marked
+            .headers
+            .get_or_insert_default()
+            .insert(RESTORED_FROM.to_owned(), exported.to_string().as_str().into());
+        if writer.check(&marked).is_ok() {
+            *properties = marked;
+        }
     }
 
     /// At most `remaining` messages, so that lines which were appended after the check are not published.
@@ -176,7 +239,7 @@ impl ExportMessages {
             let message = self.next_message(writer)?.ok_or(RestoreError::Shortened)?;
             bytes += message.line_bytes;
             batch.messages.push(message.prepared);
-            batch.lines.push(self.file.line);
+            batch.lines.push(message.line);
         }
         Ok(batch)
     }
@@ -192,16 +255,13 @@ impl ExportMessages {
             let exported = Fingerprint::of(&line.message);
             let logged = self.to_logged(&line, exported);
             kept::release(&mut line.message.properties);
-            if let Some(users) = &self.restored_by {
-                // Readers would ignore the record together with these headers.
-                self.queue.queues.remove_foreign_headers(&mut line.message);
-                let headers = line.message.properties.headers.get_or_insert_default();
-                headers.insert(RESTORED_BY.to_owned(), users.as_str().into());
-            }
+            // Readers would ignore the record of the restore together with these headers.
+            self.queue.queues.remove_foreign_headers(&mut line.message);
             if self.queue.withholds(&line.message) {
                 return Err(RestoreError::OtherWorkQueue(number));
             }
-            let properties = relocate::restore(&line.message, &self.queue.name, writer.user());
+            let mut properties = relocate::restore(&line.message, &self.queue.name, writer.user());
+            self.mark(&mut properties, exported, writer);
             if let Some(why) = writer.refusal(&line.message) {
                 return Err(RestoreError::Exit(why));
             }
@@ -211,15 +271,21 @@ impl ExportMessages {
                 (logged.is_none() && writer.has_waiting_original(&line.message)).then_some(WAITING_ORIGINAL),
             );
             writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
+            let unmarked = super::duplicates::unmarked_link(&line.message);
+            let (content, message_id) = (content_link(&line.message), line.message.properties.message_id);
             let prepared =
                 AppendedMessage { origin: line.message.origin, properties, body: line.message.body };
-            return Ok(Some(RestoredMessage {
-                prepared,
+            let hash = self.hash_line(&text, logged.is_some());
+            let line = LineIdentity {
+                number,
+                size: RestoreTotals::of(&prepared),
+                message_id,
+                unmarked,
                 exported,
-                logged,
-                line_bytes: text.len(),
-                warnings,
-            }));
+                content,
+                hash,
+            };
+            return Ok(Some(RestoredMessage { prepared, line, logged, line_bytes: text.len(), warnings }));
         }
         Ok(None)
     }

@@ -11,8 +11,10 @@ pub(crate) struct RestoreProgress {
     pub(crate) restored: u64,
     /// The records that the ledger no longer hides.
     pub(super) reopened: u64,
-    /// The records that were dead letters before the restore.
-    pub(super) already_open: u64,
+    /// The messages that were left out, because the queue has them.
+    pub(super) already_queued: u64,
+    /// The messages that were left out, because an earlier restore or undo has brought them back.
+    pub(super) restored_before: u64,
     /// The first line that is not confirmed.
     pub(super) next_line: u64,
     /// The lines of `--skip-lines`, and those that the queue has accepted after it had refused an earlier one.
@@ -26,17 +28,12 @@ impl RestoreProgress {
             total,
             restored: 0,
             reopened: 0,
-            already_open: 0,
+            already_queued: 0,
+            restored_before: 0,
             next_line: from_line,
             skipped_lines,
             lines_in_doubt: Vec::new(),
         }
-    }
-
-    /// Leaves out a line that was counted.
-    pub(super) fn skip(&mut self, line: u64) {
-        self.skipped_lines.insert(line);
-        self.total -= 1;
     }
 
     /// Records a batch. No batch may follow one with an unconfirmed message.
@@ -65,16 +62,21 @@ impl RestoreProgress {
     pub(crate) fn describe_end(&self, words: BrokerWords) -> String {
         let Self { total, restored, reopened, .. } = self;
         let count = format!("{} of {total} {} restored", restored + reopened, words.messages);
-        self.describe_ledger(words).map_or(count.clone(), |ledger| format!("{count} ({ledger})"))
+        self.describe_unpublished(words).map_or(count.clone(), |note| format!("{count} ({note})"))
     }
 
-    /// `None` if every message has needed a copy.
-    pub(crate) fn describe_ledger(&self, words: BrokerWords) -> Option<String> {
-        let Self { reopened, already_open, .. } = *self;
+    pub(crate) fn skipped(&self) -> u64 {
+        self.already_queued + self.restored_before
+    }
+
+    /// `None` if every message was published.
+    pub(crate) fn describe_unpublished(&self, words: BrokerWords) -> Option<String> {
+        let Self { reopened, already_queued, restored_before, .. } = *self;
         let parts = [
             (reopened > 0).then(|| format!("{reopened} reopened in the ledger")),
-            (already_open > 0)
-                .then(|| format!("{already_open} already among the dead letters of the {}", words.queue)),
+            (already_queued > 0)
+                .then(|| format!("{already_queued} already among the dead letters of the {}", words.queue)),
+            (restored_before > 0).then(|| format!("{restored_before} brought back before")),
         ];
         Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|text| !text.is_empty())
     }
@@ -115,17 +117,6 @@ mod tests {
 
     use super::WriteOutcome::{Absent, Confirmed, InDoubt};
     use super::*;
-
-    #[test]
-    fn continued_restore_skips_the_duplicates_too() {
-        let mut progress = RestoreProgress::new(5, 1, BTreeSet::new());
-        progress.skip(4);
-        progress.record(&[1, 2], &[Confirmed, Absent]);
-        assert_eq!(
-            progress.describe_stop(Capabilities::RABBITMQ.words),
-            "1 of 4 messages restored. To continue, use --from-line 2 --skip-lines 4"
-        );
-    }
 
     /// The user has skipped the lines 2 and 9.
     #[rstest]

@@ -6,7 +6,7 @@ use redrive_dead_letter::message::fingerprint::Fingerprint;
 use serde::Deserialize;
 
 use super::error::RestoreError;
-use super::file::ExportFile;
+use crate::actions::export_file::ExportFile;
 
 #[derive(Deserialize)]
 struct FingerprintOfLine {

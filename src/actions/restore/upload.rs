@@ -10,9 +10,9 @@ use redrive_replay::inspection::export::{ExportReader, UnfinishedDiscard};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
-use super::file::{ExportFile, GZIP_MAGIC};
 use super::messages::ExportMessages;
 use crate::actions::access::readable_queue::ReadableQueue;
+use crate::actions::export_file::{ExportFile, GZIP_MAGIC};
 use crate::actions::input_file::{InputFileError, SizeLimit, read_limited};
 
 /// It applies before and after decompression.
@@ -85,6 +85,9 @@ impl UploadedExport {
             skipped_lines: BTreeSet::new(),
             queue,
             restored_by,
+            file_name: None,
+            has_left_queue: false,
+            time: jiff::Timestamp::now(),
         }
     }
 

@@ -1,11 +1,12 @@
 //! `redrive audit`: prints the audit records of a replay.
 
-use clap::ValueEnum;
+mod printer;
+
+use self::printer::{RecordFormat, RecordPrinter};
 use kube::ResourceExt;
 use redrive_brokers::address_guard::AddressGuard;
 use redrive_brokers::audit_address::AuditAddress;
 use redrive_resources::DlqReplay;
-use serde::Serialize;
 
 use super::version;
 use crate::actions::access::cluster::Connected;
@@ -17,12 +18,11 @@ use crate::actions::replay::audit::{
 };
 use crate::cli::cluster::{Cluster, ClusterError};
 use crate::cli::flags::broker_access::{BrokerAccess, BrokerAccessError};
-use crate::cli::{CommandError, CommandOutcome, fail, print};
+use crate::cli::{CommandError, CommandOutcome, fail};
 
 const AFTER_HELP: &str = "\
-Prints a record for each message of the replay, oldest first, and warns if some
-are missing. They are in the status of the DlqReplay, or in the audit stream if
-the operator has one. docs/reference/audit-records.md lists the fields.
+Prints a record for each message of the replay, oldest first, and warns if some are missing. The records outlast the
+DlqReplay. docs/reference/audit-records.md lists the fields.
 
 Without a name, or if a deleted replay has left no such records, it prints one
 summary for each finished replay: its users, justification, selection, counts
@@ -44,35 +44,16 @@ pub(in crate::cli) struct AuditArguments {
     #[arg(long, visible_alias = "audit-topic", value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST")]
     audit_vhost: Option<String>,
 
-    /// The format of the records: json for one object per line, or yaml for one document per record.
-    #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t, hide_possible_values = true)]
-    output: RecordFormat,
+    /// The format: table, json for one object per line, or yaml for one document per record. Default: table on a
+    /// terminal, and otherwise json.
+    #[arg(short, long, value_name = "FORMAT", value_enum, hide_possible_values = true)]
+    output: Option<RecordFormat>,
 
     #[command(flatten)]
     broker: BrokerAccess,
 
     #[command(flatten)]
     cluster: Cluster,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-enum RecordFormat {
-    /// One JSON object per line.
-    #[default]
-    Json,
-    /// One YAML document per record.
-    Yaml,
-}
-
-impl RecordFormat {
-    fn encode(self, record: &impl Serialize) -> String {
-        match self {
-            Self::Json => serde_json::to_string(record).map(|line| line + "\n").unwrap_or_default(),
-            Self::Yaml => {
-                serde_yaml::to_string(record).map(|text| format!("---\n{text}")).unwrap_or_default()
-            }
-        }
-    }
 }
 
 const NAME_THE_STREAM: &str = "name the stream with --audit-vhost and --broker";
@@ -114,9 +95,8 @@ pub(in crate::cli) fn run(arguments: &AuditArguments) -> CommandOutcome {
 
 fn missing_records(missing: usize) -> String {
     format!(
-        "the records of at least {missing} messages are missing: the status of a replay holds 256 KiB of records, and \
-         loses the last ones of a killed worker. The standard output of the worker, or of the operator that ran it, \
-         has them too. An audit stream keeps all, until its retention ends (docs/guides/audit.md)"
+        "the records of at least {missing} messages are missing: a killed worker loses its last ones, and the operator \
+         deletes the oldest when all exceed 64 MiB. An audit stream keeps all, until its retention ends (docs/guides/audit.md)"
     )
 }
 
@@ -161,10 +141,10 @@ pub(in crate::cli) async fn find_operators_stream(
     Ok(AuditAddress { endpoint, location: location.clone() })
 }
 
-fn print_summaries(replays: &[RecordedReplay], format: RecordFormat) {
-    for replay in replays {
-        let _ = print(&format.encode(replay));
-    }
+fn print_summaries(replays: &[RecordedReplay], format: Option<RecordFormat>) {
+    let mut printer = RecordPrinter::of_summaries(format);
+    replays.iter().for_each(|replay| printer.add(replay));
+    printer.finish();
 }
 
 async fn show_history(arguments: &AuditArguments) -> Result<(), CommandError> {
@@ -193,8 +173,7 @@ async fn show_replay(arguments: &AuditArguments, name: &str) -> Result<AuditCove
     print_summaries(&replays, arguments.output);
     if replays.iter().any(|recorded| recorded.replay.removed() > 0) {
         eprintln!(
-            "warning: this is only the replay's summary. The records of its messages are deleted with a DlqReplay, unless \
-             you read them from an audit stream (docs/guides/audit.md)"
+            "warning: this is only the replay's summary, because no records of its messages were found (docs/guides/audit.md)"
         );
     }
     Ok(AuditCoverage { records: replays.len(), missing: 0 })
@@ -203,49 +182,38 @@ async fn show_replay(arguments: &AuditArguments, name: &str) -> Result<AuditCove
 async fn show_messages(arguments: &AuditArguments, name: &str) -> Result<AuditCoverage, CommandError> {
     let namespace = arguments.cluster.default_namespace()?.name;
     let read = async {
-        Ok::<_, CommandError>(
-            arguments
-                .cluster
-                .connect()
-                .await?
-                .api::<DlqReplay>()
-                .get(name)
-                .await
-                .map_err(ActionError::from)?,
-        )
+        let cluster = arguments.cluster.connect().await?;
+        let replay = cluster.api::<DlqReplay>().get_opt(name).await.map_err(ActionError::from)?;
+        Ok::<_, CommandError>((cluster, replay))
     };
     // An auditor who names the stream needs no access to the cluster.
-    let (replay, stream) = match read.await {
-        Ok(replay) if arguments.audit_vhost.is_none() && !needs_stream(&replay) => (Some(replay), None),
-        Ok(replay) => (Some(replay), Some(find_stream(arguments).await?)),
+    let (cluster, replay, stream) = match read.await {
+        Ok((cluster, replay))
+            if arguments.audit_vhost.is_some() || replay.as_ref().is_some_and(needs_stream) =>
+        {
+            (Some(cluster), replay, Some(find_stream(arguments).await?))
+        }
+        Ok((cluster, Some(replay))) => (Some(cluster), Some(replay), None),
+        // A deleted replay may have used the stream.
+        Ok((cluster, None)) => (Some(cluster), None, find_stream(arguments).await.ok()),
         Err(replay_error) => {
             let stream =
                 find_stream(arguments).await.map_err(|error| AuditCommandError::NoReplayAndNoStream {
                     replay_error: Box::new(replay_error),
                     source: Box::new(error),
                 })?;
-            (None, Some(stream))
+            (None, None, Some(stream))
         }
     };
     // Loopback is allowed: the caller typed the address. The address check is for Secrets of other users.
     let guard = AddressGuard::new(true, []);
     let stream = stream.map(|stream| stream.to_client(&guard));
-    Ok(read_records(&namespace, name, replay.as_ref(), stream.as_deref(), |record| {
-        let _ = print(&arguments.output.encode(record));
-    })
-    .await?)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn records_are_encoded_as_json_lines_or_yaml_documents() {
-        let record = json!({"messageId": "a: b"});
-        assert_eq!(RecordFormat::Json.encode(&record), "{\"messageId\":\"a: b\"}\n");
-        assert_eq!(RecordFormat::Yaml.encode(&record), "---\nmessageId: 'a: b'\n");
-    }
+    let mut printer = RecordPrinter::of_messages(arguments.output);
+    let read =
+        read_records(cluster.as_ref(), &namespace, name, replay.as_ref(), stream.as_deref(), |record| {
+            printer.add(record)
+        })
+        .await;
+    printer.finish();
+    Ok(read?)
 }

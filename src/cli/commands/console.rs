@@ -109,8 +109,8 @@ pub(in crate::cli) enum ConsoleCommandError {
     BrokerAccess(#[from] BrokerAccessError),
     #[error("{0}, or use --broker")]
     Cluster(#[source] ClusterError),
-    #[error("the current directory can't take audit files: {0}: change to another one")]
-    CurrentDirectory(#[source] io::Error),
+    #[error("{0}")]
+    StateDirectory(#[source] io::Error),
     #[error("port {port} can't be opened: {source}: choose another --port")]
     Listen { port: u16, source: io::Error },
     #[error("the console has failed: {0}")]
@@ -164,21 +164,18 @@ fn broker_source(
     broker: ReachedBroker,
     only_queue: Option<String>,
 ) -> Result<ConsoleSource, ConsoleCommandError> {
-    let access = arguments.broker.clone();
+    let access = &arguments.broker;
     let allows_unknown = arguments.allow_unknown_settings;
     access.refuse_flags([(
         "--allow-unknown-settings",
         allows_unknown && access.capabilities().kind != BrokerKind::RabbitMq,
     )])?;
-    let restore = move |archive: &str, vhost: &str, queue: &str| {
-        access.command_with(&["restore", archive], vhost, queue).to_string()
-    };
     let report = |line: &str| eprintln!("{}", clean(line));
     let directory = arguments
         .allow_writes
         .then(create_state_directory)
         .transpose()
-        .map_err(ConsoleCommandError::CurrentDirectory)?;
+        .map_err(ConsoleCommandError::StateDirectory)?;
     let key = KeyLocation::or_default(arguments.message_key.clone(), broker.endpoint.capabilities());
     Ok(ConsoleSource::Broker {
         broker: broker.into(),
@@ -187,7 +184,7 @@ fn broker_source(
         trace_url: arguments.trace_url.clone(),
         frameworks: FrameworkFile::table(arguments.framework_headers.as_ref()),
         key,
-        replays: directory.map(|directory| ConsoleReplays::new(directory, Box::new(restore), report)),
+        replays: directory.map(|directory| ConsoleReplays::new(directory, report)),
     })
 }
 

@@ -16,6 +16,7 @@ mod result_table;
 mod search;
 pub(in crate::cli) mod selection;
 mod settings;
+pub(in crate::cli) mod short_forms;
 mod short_text;
 pub(in crate::cli) mod text;
 
@@ -329,10 +330,11 @@ impl ReplayArguments {
 
 pub(in crate::cli) fn run(arguments: &ReplayArguments) -> CommandOutcome {
     let pipeline = arguments.pipeline.as_deref().unwrap_or_default();
-    let manifest = match manifest::manifest(arguments, pipeline, Timestamp::now()) {
-        Ok(manifest) => manifest,
-        Err(why) => return failed(why),
-    };
+    manifest::manifest(arguments, pipeline, Timestamp::now())
+        .map_or_else(failed, |manifest| run_manifest(arguments, manifest))
+}
+
+fn run_manifest(arguments: &ReplayArguments, manifest: DlqReplay) -> CommandOutcome {
     if arguments.is_direct() {
         return crate::cli::block_on(direct::run(arguments, manifest.spec)).unwrap_or_else(failed);
     }

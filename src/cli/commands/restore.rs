@@ -1,10 +1,15 @@
 //! `redrive restore`: publishes the messages of an export to a queue.
 
 mod command_error;
-mod duplicates;
+mod undo;
 mod unfinished;
 
+use crate::actions::replay::direct_replay::earlier_files::ARCHIVE_SUFFIX;
+use crate::actions::replay::direct_replay::files::create_state_directory;
+use crate::actions::restore::{JournalSettings, RestoreProgress};
+use jiff::Timestamp;
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use indicatif::ProgressBar;
 use redrive_brokers::interface::QueueWriteError;
@@ -14,6 +19,7 @@ use redrive_replay::inspection::export::ExportReader;
 use tokio_util::sync::CancellationToken;
 
 pub(in crate::cli) use self::command_error::RestoreCommandError;
+pub(in crate::cli) use self::undo::ArchiveUndo;
 use self::unfinished::UnfinishedArchiveArguments;
 use super::replay::text::clean;
 use crate::actions::restore::{
@@ -34,15 +40,15 @@ differ from their fingerprints. On RabbitMQ it waits for a replay or another
 reader of the queue. From the archive of a killed replay, it restores only the
 messages that the audit file lists.
 
-On a terminal, it asks before it adds messages that a queue of RabbitMQ already
-has. In a script, and on SQS and NATS, a second run adds each message again.
-On Kafka a record that the topic still has is reopened in the ledger instead,
-so a second run changes nothing.
+The command skips the messages that the queue already has, and those that it has restored from this file before on this
+machine. For that it reads the queue, and writes an audit file to the state directory.
+
+On Kafka a record that the topic still has is reopened in the ledger instead.
 SQS keeps the order only within FIFO groups.
 On NATS the messages go to the dead-letter queue of STREAM/CONSUMER.
 
 Exit codes:
-  0  the broker has confirmed all messages
+  0  the broker has confirmed all messages that were not skipped
   1  an error; it names the line from which to continue, if any was published";
 
 #[derive(Debug, clap::Args)]
@@ -95,18 +101,15 @@ pub(in crate::cli) fn run(arguments: &RestoreArguments) -> CommandOutcome {
 async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, CommandError> {
     refuse_inapplicable_risks(&arguments.accept_loss)?;
     let (file, undeleted_lines) = open_file(arguments)?;
-    let (mut queue, broker, pipeline) =
-        arguments.queue.find(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
-    queue.on_wait = report_lock_wait;
-    let chosen = ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline };
-    let explain = |error| match error {
-        RestoreError::Broker(error) => RestoreCommandError::Broker(chosen.explain(error, &arguments.broker)),
-        error => RestoreCommandError::Publish(Box::new(error)),
-    };
-    let target = &chosen.queue;
+    let chosen = choose_queue(&arguments.queue, &arguments.broker, &arguments.cluster).await?;
     let skip_lines = BTreeSet::from_iter(arguments.skip_lines.iter().copied());
+    // A pipeline's broker user is the same for all colleagues.
+    let restored_by = match chosen.pipeline {
+        Some(_) => arguments.cluster.connect().await?.own_name().await.ok(),
+        None => None,
+    };
     let messages = ExportMessages {
-        file,
+        restored_by,
         reader: ExportReader::new(
             arguments.from_line,
             arguments.allow_partial || arguments.fingerprint.is_some(),
@@ -114,8 +117,67 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
         .allowing_edits(arguments.allow_edited),
         from_line: arguments.from_line,
         skipped_lines: skip_lines.iter().chain(undeleted_lines.iter().flatten()).copied().collect(),
-        queue: target.clone(),
+        ..to_messages(file, &arguments.file, &chosen)
+    };
+    let request = RestoreRequest {
+        broker: &arguments.broker,
+        accepted: &arguments.accept_loss,
+        allows_duplicates: arguments.unfinished.allow_duplicates,
+        justification: String::new(),
+    };
+    let progress = restore_file(messages, skip_lines, undeleted_lines.as_ref(), &chosen, &request).await?;
+    if progress.skipped() > 0 && !chosen.capabilities().has_ledger {
+        eprintln!("To restore the skipped messages too, add --allow-duplicates.");
+    }
+    Ok(CommandOutcome::Success)
+}
+
+/// What a restore and an undo from an archive have in common.
+struct RestoreRequest<'a> {
+    broker: &'a BrokerAccess,
+    accepted: &'a [ExitArgument],
+    allows_duplicates: bool,
+    justification: String,
+}
+
+async fn choose_queue(
+    queue: &QueueArguments,
+    broker: &BrokerAccess,
+    cluster: &Cluster,
+) -> Result<ChosenQueue, CommandError> {
+    let (mut queue, broker, pipeline) = queue.find(broker, cluster, |_| Ok(())).await?;
+    queue.on_wait = report_lock_wait;
+    Ok(ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline })
+}
+
+/// All lines of the file at `path`.
+fn to_messages(file: ExportFile, path: &str, chosen: &ChosenQueue) -> ExportMessages {
+    let file_name =
+        Path::new(path).file_name().filter(|_| path != "-").map(|name| name.to_string_lossy().into_owned());
+    ExportMessages {
+        file,
+        reader: ExportReader::new(1, false),
+        from_line: 1,
+        skipped_lines: BTreeSet::new(),
+        queue: chosen.queue.clone(),
         restored_by: None,
+        has_left_queue: file_name.as_ref().is_some_and(|name| name.contains(ARCHIVE_SUFFIX)),
+        file_name,
+        time: Timestamp::now(),
+    }
+}
+
+/// Checks and publishes the messages, and prints the result.
+async fn restore_file(
+    messages: ExportMessages,
+    skip_lines: BTreeSet<u64>,
+    undeleted_lines: Option<&BTreeSet<u64>>,
+    chosen: &ChosenQueue,
+    request: &RestoreRequest<'_>,
+) -> Result<RestoreProgress, CommandError> {
+    let explain = |error| match error {
+        RestoreError::Broker(error) => RestoreCommandError::Broker(chosen.explain(error, request.broker)),
+        error => RestoreCommandError::Publish(Box::new(error)),
     };
     let mut restore =
         QueueRestore::open(chosen.broker.client(), messages, skip_lines).await.map_err(explain)?;
@@ -126,22 +188,20 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
             return Err(RestoreCommandError::CheckFile(Box::new(error)).into());
         }
     };
-    print_warnings(&checked, undeleted_lines.as_ref(), chosen.capabilities().words);
+    print_warnings(&checked, undeleted_lines, chosen.capabilities().words);
 
     stop_on_signals(chosen.stop.clone())?;
-    let confirmed = duplicates::confirm(&mut restore, &chosen).await;
-    if !matches!(confirmed, Ok(true)) {
-        restore.close().await;
-        return Err(confirmed.err().unwrap_or(RestoreCommandError::NotConfirmed.into()));
-    }
-    let result = publish(&mut restore, &chosen, &arguments.accept_loss).await;
+    let result = publish(&mut restore, chosen, request).await;
     let progress = restore.close().await;
     match result {
-        Ok(()) => Ok(print(&format!(
-            "{}: {}\n",
-            clean(&target.name),
-            progress.describe_end(chosen.capabilities().words)
-        ))),
+        Ok(()) => {
+            print(&format!(
+                "{}: {}\n",
+                clean(&chosen.queue.name),
+                progress.describe_end(chosen.capabilities().words)
+            ));
+            Ok(progress)
+        }
         Err(RestoreError::Write(QueueWriteError::Deleted)) => Err(RestoreCommandError::QueueDeleted.into()),
         Err(error) => {
             let progress = progress.describe_stop(chosen.capabilities().words);
@@ -188,15 +248,25 @@ fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64
 async fn publish(
     restore: &mut QueueRestore,
     chosen: &ChosenQueue,
-    accepted: &[ExitArgument],
+    request: &RestoreRequest<'_>,
 ) -> Result<(), RestoreError> {
+    let directory = create_state_directory()
+        .inspect_err(|error| eprintln!("warning: this restore leaves no audit file, because {error}"));
+    let journal = directory
+        .ok()
+        .map(|directory| JournalSettings { directory, justification: request.justification.clone() });
     let bar = ProgressBar::new(restore.total());
     let report = |event| match event {
         RestoreEvent::Warning(text) => eprintln!("warning: {}", clean(&text)),
         RestoreEvent::Restored(count) => bar.set_position(count),
     };
-    let context =
-        RestoreContext { accepted: &to_accepted_losses(accepted), stop: &chosen.stop, report: &report };
+    let context = RestoreContext {
+        accepted: &to_accepted_losses(request.accepted),
+        allows_duplicates: request.allows_duplicates,
+        journal,
+        stop: &chosen.stop,
+        report: &report,
+    };
     let result = restore.publish(&context).await;
     bar.finish_and_clear();
     result

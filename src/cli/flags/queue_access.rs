@@ -112,6 +112,19 @@ pub(in crate::cli) struct ChosenQueue {
 }
 
 impl QueueArguments {
+    /// As `--vhost` and `--queue`. A broker without vhosts has an empty one.
+    pub(in crate::cli) fn of_queue(vhost: &str, queue: &str) -> Self {
+        let vhost = Some(vhost.to_owned()).filter(|vhost| !vhost.is_empty());
+        Self {
+            pipeline: None,
+            from: None,
+            quarantine: None,
+            parking_lot: false,
+            queue: Some(queue.to_owned()),
+            vhost,
+        }
+    }
+
     /// The queue of the pipeline that the flags name.
     fn place(&self) -> ReplayFrom {
         match (&self.from, self.quarantine.clone(), self.queue.clone()) {
@@ -246,7 +259,7 @@ impl QueueAccess {
             return command.with_switch("--allow-unknown-settings", self.allow_unknown_settings);
         };
         let from = match self.source.place() {
-            ReplayFrom::DeadLetter {} => None,
+            ReplayFrom::DeadLetter {} | ReplayFrom::Originals(_) => None,
             ReplayFrom::Quarantine(Category { category }) => Some(format!("quarantine:{category}")),
             ReplayFrom::ParkingLot {} => Some("parking-lot".to_owned()),
             ReplayFrom::Queue(TargetQueue { name }) => Some(format!("queue:{name}")),

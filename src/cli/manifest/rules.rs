@@ -1,9 +1,7 @@
 //! Checks fields that exclude each other, as the CRD's validation rules do. `topology::validate` can't check them,
 //! because its input no longer has these fields.
 
-use redrive_resources::rules::{
-    EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, RECENT_ERRORS_NEED_RETRIES, RETENTION_NEEDS_OWN_QUEUE,
-};
+use redrive_resources::rules::{EXTERNAL_DLQ, RECENT_ERRORS_NEED_RETRIES, RETENTION_NEEDS_OWN_QUEUE};
 use redrive_resources::{
     ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url,
 };
@@ -20,11 +18,8 @@ pub(in crate::cli) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     found.extend(dead_letter(spec));
     found.extend(external_dlq(spec));
     if let Some(policy) = &spec.replay_policy {
-        if policy.originals_retention.is_some() && policy.retention_of_originals().is_none() {
+        if policy.originals_retention.is_some() && policy.originals_queue.is_some() {
             found.push(("replayPolicy", RETENTION_NEEDS_OWN_QUEUE));
-        }
-        if policy.allow_edit && policy.originals_queue.is_none() && !spec.has_parking_lot() {
-            found.push(("replayPolicy", EDIT_NEEDS_QUEUE));
         }
         if let Some(Err(why)) = policy.trace_url.as_deref().map(check_trace_url) {
             found.push(("replayPolicy.traceUrl", why));

@@ -82,7 +82,7 @@ pub(in crate::console) async fn show(
     };
     let parents = &[(&*search.queue.name, &*search.address("", &search.filter.cleared()))];
     let refresh = QueueSearch::refresh(&progress);
-    Ok(PageLayout { title: &title, parents, has_history: console.has_cluster(), refresh }.render(&content))
+    Ok(PageLayout { title: &title, parents, refresh }.render(&content))
 }
 
 fn no_match(index: Option<&MessageIndex>, words: BrokerWords) -> Markup {

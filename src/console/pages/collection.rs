@@ -69,8 +69,5 @@ pub(super) async fn creation_page(console: &Console, queue: &str) -> Result<Opti
             p { a.button href=(console.queue_path("", queue)) { "Check again" } }
         }
     };
-    Ok(Some(
-        PageLayout { title: queue, has_history: false, refresh: PageRefresh::Never, parents: &[] }
-            .render(&content),
-    ))
+    Ok(Some(PageLayout { title: queue, refresh: PageRefresh::Never, parents: &[] }.render(&content)))
 }

@@ -1,5 +1,6 @@
 //! The page of a replay without a cluster. It shows a plan and a result for each target.
 
+use crate::actions::replay::direct_replay::earlier_files::replay_of_archive;
 use std::sync::Arc;
 
 use axum::Form;
@@ -10,7 +11,7 @@ use maud::{Markup, html};
 use redrive_brokers::interface::Capabilities;
 use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_resources::conditions::ReplayReason;
-use redrive_resources::{DlqReplay, ReplayOperation, ReplaySummary};
+use redrive_resources::{DlqReplay, ReplayOperation};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
@@ -23,7 +24,7 @@ use crate::actions::error::ActionError;
 use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::replay::explanation::ExplanationLine;
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
-use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
+use crate::console::direct::{ConsoleReplay, ConsoleReplayState};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::state::Console;
@@ -51,7 +52,7 @@ pub(in crate::console) async fn show(
     let operation = spec.operation();
     let queue = &spec.pipeline_ref.name;
     let title = title(&replay);
-    let stage = stage(console.own_replays()?, &replay, &state, capabilities);
+    let stage = stage(&replay, &state, capabilities);
     let queue_path = console.queue_path(&replay.vhost, queue);
     let (class, verb) = match operation {
         ReplayOperation::Discard => ("destructive", words.delete),
@@ -74,7 +75,10 @@ pub(in crate::console) async fn show(
         div #planned data-live { (planned.render(&queue_path, &MessageFilter::default(), words)) }
         div #controls data-live { form.actions method="post" {
             @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" disabled[total == 0] { "Start: " (verb) " " (bound) (counted(total, words.message)) } }
-            @if let Ended(_) = state.stage { a.button href=(queue_path) { "Back to the " (words.queue) } }
+            @if let Ended(_) = state.stage {
+                a.button href=(queue_path) { "Back to the " (words.queue) }
+                @if let Some(name) = undoable_name(&state) { (super::undo::button(&queue_path, &name)) }
+            }
             @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
         } }
         div #progress .stack data-live {
@@ -93,8 +97,13 @@ pub(in crate::console) async fn show(
         Planned if !replay.cancel.is_cancelled() => PageRefresh::Normal,
         _ => PageRefresh::Fast,
     };
-    Ok(PageLayout { title: &title, parents: &[(queue, &queue_path)], has_history: false, refresh }
-        .render(&content))
+    Ok(PageLayout { title: &title, parents: &[(queue, &queue_path)], refresh }.render(&content))
+}
+
+/// `None` if no message has left the queue.
+fn undoable_name(state: &ConsoleReplayState) -> Option<String> {
+    state.parts.iter().filter_map(DlqReplay::summary).find(|summary| summary.replayed > 0)?;
+    replay_of_archive(state.archives.first()?.to_str()?).map(str::to_owned)
 }
 
 /// Empty until all parts have ended, because they need the queue.
@@ -129,22 +138,10 @@ fn stage_badge(state: &ConsoleReplayState) -> Markup {
 }
 
 /// The current stage of the replay, and its audit and archive files.
-fn stage(
-    replays: &ConsoleReplays,
-    replay: &ConsoleReplay,
-    state: &ConsoleReplayState,
-    capabilities: Capabilities,
-) -> Markup {
+fn stage(replay: &ConsoleReplay, state: &ConsoleReplayState, capabilities: Capabilities) -> Markup {
     let words = capabilities.words;
     let operation = replay.request.spec.operation();
-    let queue = &replay.request.spec.pipeline_ref.name;
     let is_discard = operation == ReplayOperation::Discard;
-    let has_returns = |summary: &ReplaySummary| summary.returned > Some(0);
-    let can_restore = |summary: &ReplaySummary| summary.replayed > 0 && !has_returns(summary);
-    let restores: Vec<String> = (state.parts.iter().zip(&state.archives))
-        .filter(|(part, _)| part.summary().is_some_and(can_restore))
-        .map(|(_, archive)| (replays.restore_command)(&archive.to_string_lossy(), &replay.vhost, queue))
-        .collect();
     html! { section.card {
         @match state.stage {
             Planning => { p { "The console reads the " (words.queue) " and checks the targets. It waits while another reader has the " (words.queue) "." } }
@@ -171,11 +168,7 @@ fn stage(
                 ("Vhost", capabilities.has_vhosts.then(|| html! { (replay.vhost) })),
                 ("Audit records", Some(html! { code #audit { (audit.display()) } })),
                 ("Archive", (!state.archives.is_empty()).then(|| html! { div #archive { @for archive in &state.archives { div { code { (archive.display()) } } } } })),
-                (if is_discard { "To undo" } else { "To restore the originals" }, (!restores.is_empty()).then(|| command(&restores.join("\n")))),
             ]))
-            @if !state.archives.is_empty() && state.parts.iter().filter_map(DlqReplay::summary).any(has_returns) {
-                p.muted { "The " (words.messages) " that failed again are already back: a restore would duplicate them." }
-            }
         }
     } }
 }

@@ -1,5 +1,9 @@
 //! The history of replays, with their requester, time, justification and result.
 
+mod local;
+
+use super::undo;
+use redrive_resources::replay_history::FinishedReplay;
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
@@ -62,6 +66,9 @@ struct HistoryRow {
     moved: i64,
     #[serde(skip)]
     uncounted: Option<i64>,
+    /// The path of its pipeline or queue, if it can be undone.
+    #[serde(skip)]
+    undo_in: Option<String>,
     /// Whether the DlqReplay was deleted, so that only its record remains.
     deleted: bool,
     /// `None` in records that an older operator has written.
@@ -72,9 +79,13 @@ struct HistoryRow {
 }
 
 impl HistoryRow {
-    fn of_replay(replay: DlqReplay) -> Self {
+    fn of_replay(replay: DlqReplay, console: &Console) -> Self {
+        let is_undoable = FinishedReplay::of(&replay, None).is_some_and(|finished| finished.is_undoable());
         let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
         Self {
+            undo_in: is_undoable.then(|| {
+                console.queue_path(&replay.namespace().unwrap_or_default(), &replay.spec.pipeline_ref.name)
+            }),
             namespace: replay.namespace().unwrap_or_default(),
             name: replay.name_any(),
             created: replay.creation_timestamp(),
@@ -96,8 +107,9 @@ impl HistoryRow {
         }
     }
 
-    fn of_history(RecordedReplay { namespace, pipeline, replay }: RecordedReplay) -> Self {
+    fn of_history(RecordedReplay { namespace, pipeline, replay }: RecordedReplay, console: &Console) -> Self {
         Self {
+            undo_in: replay.is_undoable().then(|| console.queue_path(&namespace, &pipeline)),
             namespace,
             name: replay.name,
             pipeline,
@@ -141,14 +153,18 @@ impl HistoryRow {
 
 /// The newest first.
 async fn rows(console: &Console) -> Result<Vec<HistoryRow>, PageError> {
+    if !console.has_cluster() {
+        return Ok(local::rows(console).await);
+    }
     let (pipelines, replays) =
         tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;
     // The CRDs and roles of earlier versions lack histories.
     let mut deleted = RecordedReplay::all(console.list::<ReplayHistory>().await.unwrap_or_default());
     let uids: HashSet<_> = replays.iter().filter_map(ResourceExt::uid).collect();
     deleted.retain(|recorded| !uids.contains(&recorded.replay.uid));
-    let deleted = deleted.into_iter().map(HistoryRow::of_history);
-    let mut rows: Vec<_> = replays.into_iter().map(HistoryRow::of_replay).chain(deleted).collect();
+    let deleted = deleted.into_iter().map(|recorded| HistoryRow::of_history(recorded, console));
+    let mut rows: Vec<_> =
+        replays.into_iter().map(|replay| HistoryRow::of_replay(replay, console)).chain(deleted).collect();
     let key = |row: &HistoryRow| (row.namespace.clone(), row.name.clone());
     let existing: HashSet<_> = rows.iter().map(key).collect();
     for pipeline in &pipelines {
@@ -165,15 +181,16 @@ async fn rows(console: &Console) -> Result<Vec<HistoryRow>, PageError> {
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
     let rows = rows(&console).await?;
+    let has_cluster = console.has_cluster();
     let content = html! {
         div.heading { h1 { "History" } div.actions { a.button href="/history.csv" { "CSV" } a.button href="/history.json" { "JSON" } } }
         section.card #history data-live {
-            @if rows.is_empty() { p.empty { "There are no replays yet. Open a pipeline, and replay one of its causes." } } @else { table {
-                thead { tr { th { "Replay" } th.wide { "When" } th.wide { "Who" } th.wide { "Why" } th.number { "Messages" } th { "Result" } } }
+            @if rows.is_empty() { p.empty { "There are no replays yet. Open a dead-letter queue, and replay one of its causes." } } @else { table {
+                thead { tr { th { "Replay" } th.wide { "When" } th.wide { "Who" } th.wide { "Why" } th.number { "Messages" } th { "Result" } th {} } }
                 tbody { @for row in rows.iter().take(MAX_SHOWN) { tr {
                     td {
                         @if row.deleted { (row.name) } @else { a.row href={ "/replays/" (row.namespace) "/" (row.name) } { (row.name) } }
-                        small { (row.namespace) "/" (row.pipeline) @if row.dry_run { ", dry run" } @if row.deleted { ", only its record remains" } }
+                        small { @if !row.namespace.is_empty() && row.namespace != "/" { (row.namespace) "/" } (row.pipeline) @if row.dry_run { ", dry run" } @if row.deleted && has_cluster { ", only its record remains" } }
                     }
                     td.wide { (ago(row.time())) }
                     td.wide { (row.requested_by.as_deref().unwrap_or("–")) @if let Some(user) = &row.approved_by { small { "approved by " (user) } } }
@@ -183,14 +200,16 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                         @if let Some(operation) = row.operation { small { (operation.participle(console.capabilities().words)) } }
                         @if let Some(count @ 1..) = row.failed_again { small { (number(count)) " failed again" } }
                     }
-                    td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " } (row.result.map_or_else(|| badge("plain", if row.deleted { "Unknown" } else { "New" }), phase_badge)) }
+                    td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " }
+                        @if has_cluster { (row.result.map_or_else(|| badge("plain", if row.deleted { "Unknown" } else { "New" }), phase_badge)) }
+                    }
+                    td { @if let Some(path) = &row.undo_in { (undo::button(path, &row.name)) } }
                 } } }
             } }
             @if rows.len() > MAX_SHOWN { p.muted { "The downloads have all " (number(rows.len())) " replays." } }
         }
     };
-    Ok(PageLayout { title: "History", has_history: true, refresh: PageRefresh::Slow, parents: &[] }
-        .render(&content))
+    Ok(PageLayout { title: "History", refresh: PageRefresh::Slow, parents: &[] }.render(&content))
 }
 
 pub(in crate::console) async fn json(State(console): ConsoleState) -> PageResult {

@@ -32,7 +32,6 @@ pub(super) struct PageLayout<'a> {
     pub(super) title: &'a str,
     /// The breadcrumbs as name and URL, without the overview.
     pub(super) parents: &'a [(&'a str, &'a str)],
-    pub(super) has_history: bool,
     pub(super) refresh: PageRefresh,
 }
 
@@ -62,7 +61,7 @@ impl PageLayout<'_> {
                         nav aria-label="Main" {
                             a.brand href="/" { img src="/assets/icon.svg" alt="" width="22" height="22"; "Redrive" }
                             @for (name, address) in self.parents { a.parent href=(address) { (name) } }
-                            @if self.has_history { a.last href="/history" { "History" } }
+                            a.last href="/history" { "History" }
                         }
                     }
                     main {

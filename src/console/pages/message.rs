@@ -59,8 +59,7 @@ pub(in crate::console) async fn show(
     let mut parents = vec![(&*search.queue.name, &*queue)];
     parents.extend(cause.as_ref().map(|(name, address)| (*name, address.as_str())));
     let refresh = QueueSearch::refresh(&progress);
-    Ok(PageLayout { title: &title, parents: &parents, has_history: console.has_cluster(), refresh }
-        .render(&content))
+    Ok(PageLayout { title: &title, parents: &parents, refresh }.render(&content))
 }
 
 fn summary(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex, position: usize) -> Markup {

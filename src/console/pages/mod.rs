@@ -43,6 +43,7 @@ mod search;
 mod stack_trace;
 pub(super) mod story;
 mod suggested_pace;
+pub(super) mod undo;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -179,8 +179,8 @@ async fn render(
     let policy = policy(queue);
     let is_edit = form.edit.is_present();
     let limits = policy.as_ref().map(ReplayPolicy::resolved);
-    let kind = target(console, filter, "")?.map_or(TargetKind::WorkQueue, |to| to.kind());
-    let keeps_originals = policy.as_ref().is_some_and(|policy| policy.keep_originals);
+    let kind = target(console, filter, "")?.and_then(|to| to.kind()).unwrap_or(TargetKind::WorkQueue);
+    let keeps_originals = policy.as_ref().is_some_and(ReplayPolicy::keeps_originals);
     let title = &form_title(kind, is_edit, words);
     let destination = describe_destination(kind, is_direct, keeps_originals, words);
     let to = match kind {
@@ -193,7 +193,7 @@ async fn render(
     let address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
     let messages = form.describe_messages(console, queue).await?;
-    let refusal = policy_refusal(console, queue, filter, kind, is_edit).or_else(|| {
+    let refusal = policy_refusal(console, queue, kind, is_edit).or_else(|| {
         let is_refused = is_unapprovable(console, policy.as_ref()?, kind, is_edit);
         is_refused.then(|| html! { section.card #refusal { p { (capitalized(UNAPPROVABLE)) "." } } })
     });
@@ -227,13 +227,13 @@ async fn render(
         } }
     };
     let parents = &[(&*queue.name, &*filter.cleared().address(&queue.path))];
-    Ok(PageLayout { title, parents, has_history: !is_direct, ..PageLayout::default() }.render(&content))
+    Ok(PageLayout { title, parents, ..PageLayout::default() }.render(&content))
 }
 
 fn discard_notice(keeps_copy: bool, capabilities: Capabilities) -> Markup {
     html! {
         @if capabilities.has_ledger { p.notice.warn { (DISCARD_ERASES_NOTHING) } }
-        @else if !keeps_copy { p.notice.bad { b { "A discard deletes " (capabilities.words.messages) " permanently." } " To keep a copy, export them first." } }
+        @else if !keeps_copy { p.notice.bad { b { "A discard deletes " (capabilities.words.messages) " permanently." } " This pipeline has keepOriginals: false, so no undo can bring them back." } }
     }
 }
 
@@ -407,7 +407,7 @@ async fn check_team_request(
     source.access().require_visible(&read)?;
     let policy =
         source.pipeline().and_then(|pipeline| pipeline.spec.replay_policy.clone()).unwrap_or_default();
-    if is_unapprovable(console, &policy, spec.to().kind(), spec.edit().is_some()) {
+    if spec.to().kind().is_some_and(|kind| is_unapprovable(console, &policy, kind, spec.edit().is_some())) {
         return Err(ActionError::Forbidden(UNAPPROVABLE.to_owned()).into());
     }
     if read.contains(&MessageData::Bodies) {

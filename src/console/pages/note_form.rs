@@ -156,6 +156,6 @@ impl<'a> NotePage<'a> {
             }
         };
         let parents = &[(self.pipeline, &*self.queue_address)];
-        PageLayout { title: &title, parents, has_history: true, ..PageLayout::default() }.render(&content)
+        PageLayout { title: &title, parents, ..PageLayout::default() }.render(&content)
     }
 }

@@ -50,8 +50,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
         0..=500 => PageRefresh::Normal,
         _ => PageRefresh::Slow,
     };
-    Ok(PageLayout { title: "Dead letters", has_history: console.has_cluster(), refresh, parents: &[] }
-        .render(&content))
+    Ok(PageLayout { title: "Dead letters", refresh, parents: &[] }.render(&content))
 }
 
 async fn read_overview(console: &Console) -> Result<DeadLetterOverview, PageError> {

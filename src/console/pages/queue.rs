@@ -79,8 +79,7 @@ pub(in crate::console) async fn show(
         (results(&search, &progress, order, &notes, &retries))
         div #jobs .later data-live { (super::missing_settings::forbidden_jobs(&console, queue)) }
     };
-    Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
-        .render(&content))
+    Ok(PageLayout { title: &queue.name, refresh, parents: &[] }.render(&content))
 }
 
 /// Zero for the queues that retries don't lead to, and if the retries can't be counted.

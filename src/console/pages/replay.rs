@@ -8,6 +8,7 @@ use maud::{Markup, html};
 use redrive_brokers::interface::Capabilities;
 use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_resources::conditions::ReplayReason;
+use redrive_resources::replay_history::FinishedReplay;
 use redrive_resources::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
 use serde::Deserialize;
 
@@ -96,12 +97,11 @@ pub(in crate::console) async fn show(
         div #edit data-live { (edit::section(replay.spec.edit(), &preview)) }
         div #plan .columns data-live { (sections::request(&replay, capabilities.words)) (sections::plan(&replay, capabilities)) }
         div #approval data-live { (approval) }
-        div #records data-live { (sections::records(&replay, &flags, capabilities).await?) }
+        div #records data-live { (sections::records(&cluster, &replay, &flags, capabilities).await) }
     };
     let is_reading = is_reading || new_failures.is_reading || matches!(planned, PlannedSection::Reading);
     let refresh = if is_reading { PageRefresh::Fast } else { refresh(&replay) };
-    Ok(PageLayout { title: &name, parents: &[(pipeline, &pipeline_path)], has_history: true, refresh }
-        .render(&content))
+    Ok(PageLayout { title: &name, parents: &[(pipeline, &pipeline_path)], refresh }.render(&content))
 }
 
 async fn outdated_buttons(
@@ -199,8 +199,10 @@ fn deletion(replay: &DlqReplay, words: BrokerWords) -> Option<String> {
 }
 
 fn deletion_warning(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
+    let keeps_originals = replay.plan().is_some_and(|plan| plan.facts().originals.is_some());
     html! { @if let Some(deletion) = deletion(replay, capabilities.words) {
         @if capabilities.has_ledger { p.notice.warn { (DISCARD_ERASES_NOTHING) } }
+        @else if keeps_originals { p.notice.warn { b { "This discard will " (deletion) "." } " An undo brings them back while their originals are kept." } }
         @else { p.notice.bad { b { "This discard will " (deletion) " permanently." } " No consumer gets them, and they can't be restored." } }
     } }
 }
@@ -288,7 +290,7 @@ async fn approval(
 
 fn queue_filter(replay: &DlqReplay) -> MessageFilter {
     let from = match replay.spec.from() {
-        ReplayFrom::DeadLetter {} => String::new(),
+        ReplayFrom::DeadLetter {} | ReplayFrom::Originals(_) => String::new(),
         ReplayFrom::ParkingLot {} => "parking-lot".to_owned(),
         ReplayFrom::Quarantine(quarantine) => format!("quarantine:{}", quarantine.category),
         ReplayFrom::Queue(queue) => format!("queue:{}", queue.name),
@@ -324,6 +326,9 @@ fn next_steps(
             @if let Some(rest) = rest {
                 @let address = may_create.then(|| rest.address(&format!("{pipeline_path}/replay"))).ok_or(NO_REQUESTER);
                 (link_button("primary", &format!("{} the rest…", capitalized(spec.operation().verb(capabilities.words))), address))
+            }
+            @if may_create && FinishedReplay::of(replay, None).is_some_and(|finished| finished.is_undoable()) {
+                (super::undo::button(pipeline_path, &replay.name_any()))
             }
             a.button href=(pipeline_path) { "Back to " (spec.pipeline_ref.name) }
         }

@@ -1,5 +1,6 @@
 //! The read-only sections of a replay's page, which show its spec and status.
 
+use crate::actions::access::cluster::Connected;
 use kube::ResourceExt;
 use maud::{Markup, html};
 use redrive_brokers::interface::Capabilities;
@@ -21,7 +22,6 @@ use super::replay_result;
 use crate::actions::replay::approve::has_unmapped_requester;
 use crate::actions::replay::audit::{needs_stream, read_records};
 use crate::actions::replay::replay_result::result_figures;
-use crate::console::error::PageError;
 
 /// The maximum number of audit records on the page.
 const MAX_RECORDS: usize = 20;
@@ -213,7 +213,7 @@ pub(super) fn request(replay: &DlqReplay, words: BrokerWords) -> Markup {
             ("Created", Some(html! { (date(replay.creation_timestamp().as_ref().map(seconds))) })),
             ("Approval", approval.or(without_approval)),
             ("Selection", Some(selection(spec.select.as_ref(), words))),
-            ("From", Some(fields(&json!(spec.from()), words))),
+            ("From", Some(spec.undone_replay().map_or_else(|| fields(&json!(spec.from()), words), |name| html! { "the originals of " (name) }))),
             ("To", Some(fields(&json!(replay.shown_target()), words))),
             ("Pace", (spec.pace.is_some() || spec.is_adaptive()).then(|| html! {
                 (fields(&json!(spec.pace), words))
@@ -283,23 +283,37 @@ fn edit_record(edit: &EditRecord) -> Markup {
     }
 }
 
-/// The first audit records in the status. Records in an audit stream are not shown: they need the stream's credentials.
+/// The first audit records in the cluster. Records in an audit stream are not shown: they need the stream's credentials.
 pub(super) async fn records(
+    cluster: &Connected,
     replay: &DlqReplay,
     flags: &str,
     capabilities: Capabilities,
-) -> Result<Markup, PageError> {
+) -> Markup {
     let words = capabilities.words;
     let mut records = Vec::new();
     let name = replay.name_any();
-    let coverage =
-        read_records(&replay.namespace().unwrap_or_default(), &name, Some(replay), None, |record| {
+    let read = read_records(
+        Some(cluster),
+        &replay.namespace().unwrap_or_default(),
+        &name,
+        Some(replay),
+        None,
+        |record| {
             records.extend((records.len() < MAX_RECORDS).then(|| record.clone()));
-        })
-        .await?;
-    Ok(html! {
+        },
+    )
+    .await;
+    let coverage = match read {
+        Ok(coverage) => coverage,
+        Err(_) if replay.admission().is_none() => return html! {},
+        Err(error) => {
+            return html! { section.card { h2 { "Audit records" } p.muted { "They can't be read: " (error) } } };
+        }
+    };
+    html! {
         @if coverage.records + coverage.missing > 0 { section.card {
-            div.heading { h2 { "Audit records" } span.muted { (number(records.len())) " of " (number(coverage.records)) " in the status" } }
+            div.heading { h2 { "Audit records" } span.muted { (number(records.len())) " of " (number(coverage.records)) } }
             @if !records.is_empty() { table {
                 thead { tr { th { "Id or fingerprint" } th { "Outcome" } @if capabilities.has_exchanges { th.wide { (capitalized(words.key)) } } th.wide { "Time" } } }
                 tbody { @for record in &records { tr {
@@ -309,10 +323,10 @@ pub(super) async fn records(
                 } } }
             } }
             @if needs_stream(replay) { p.muted { "The audit stream has further records. This command prints all:" } }
-            @else if coverage.missing > 0 && replay.summary().is_some() { p.muted { "The status has no records of " (counted(coverage.missing, words.message)) ". An audit stream would keep all." } }
+            @else if coverage.missing > 0 && replay.summary().is_some() { p.muted { "The cluster has no records of " (counted(coverage.missing, words.message)) ". An audit stream would keep all." } }
             (command(&format!("redrive audit {name}{flags}")))
         } }
-    })
+    }
 }
 
 /// The name of a finding, in words.

@@ -38,7 +38,7 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) fn link(search: &QueueSearch) -> Markup {
     let source = &search.queue.source;
     let is_offered = match source.access().scope() {
-        Some(_) => source.pipeline().is_some_and(|pipeline| pipeline.spec.broker.keeps_originals()),
+        Some(_) => source.pipeline().is_some(),
         None => search.may_replay.is_ok(),
     };
     html! { @if is_offered { span { a href=(search.address("/restore", &search.filter.cleared())) { (TITLE) "…" } } } }
@@ -112,8 +112,7 @@ fn render(console: &Console, queue: &ShownQueue, filter: &MessageFilter, problem
         } }
     };
     let parents = &[(&*queue.name, &*filter.address(&queue.path))];
-    PageLayout { title: TITLE, parents, has_history: console.has_cluster(), ..PageLayout::default() }
-        .render(&content)
+    PageLayout { title: TITLE, parents, ..PageLayout::default() }.render(&content)
 }
 
 /// Checks the user's rights before it reads the file.

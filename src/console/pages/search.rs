@@ -139,9 +139,7 @@ impl QueueSearch {
         let is_retry_queue = routes.is_some_and(|routes| routes.role == RouteRole::Retry);
         let can_route = self.queue.source.pipeline().is_none()
             && routes.is_some_and(|routes| !routes.unroutable_of.is_empty());
-        let can_edit = pipeline.is_none_or(|pipeline| pipeline.spec.broker.keeps_originals());
         MessageAction::ALL.into_iter().filter(move |action| match *action {
-            MessageAction::EDIT => can_edit,
             MessageAction::SET_ASIDE => can_set_aside,
             MessageAction::ROUTE_AGAIN => can_route,
             MessageAction::DISCARD => !is_retry_queue,

@@ -1,32 +1,25 @@
 //! What has happened to the messages that a search matches, and the button that undoes a discard.
 
+use super::parts::link_button;
+use super::undo;
+use crate::actions::replay::direct_replay::earlier_files::replay_of_archive;
+use redrive_replay::inspection::story::CopyPlace;
 use std::sync::Arc;
 
-use axum::body::Bytes;
-use axum::extract::{Path, Query, State};
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
-use redrive_dead_letter::message::fingerprint::Fingerprint;
-use redrive_dead_letter::words::capitalized;
 use redrive_replay::inspection::story::{MessageStory, StoryEvent, StoryState};
 
 use super::layout::PageRefresh;
 use super::parts::{ago, date};
-use super::restore::{address, writable_queue};
 use super::search::QueueSearch;
-use super::{ConsoleState, PageResult};
-use crate::actions::error::ActionError;
-use crate::actions::read::story::{StoryReport, UndoExport};
-use crate::console::error::PageError;
-use crate::console::filter::MessageFilter;
-use crate::console::restores::ConsoleRestore;
+use crate::actions::read::story::StoryReport;
 use crate::console::state::{Console, READ_ONLY};
 use crate::console::stories::StoryRead;
-use crate::console::team::TeamUser;
 
 /// The script sends it when it fetches a page again.
 const UPDATE_HEADER: &str = "redrive-update";
+const USE_COMMAND: &str = "Search with redrive inspect, which prints the command for this undo.";
 const MAX_STORIES: usize = 10;
 
 /// The stories on the page of a queue.
@@ -76,7 +69,7 @@ impl StorySection {
             @for story in report.stories.iter().take(MAX_STORIES) {
                 p { b { (story.name()) } " " (story.describe_state()) "." }
                 ol.timeline.story { @for event in &story.events { (timeline_item(event)) } }
-                (self.undo_button(search, story, report))
+                (self.undo_button(search, story))
             }
             @if report.stories.len() > MAX_STORIES { p.muted { (report.stories.len() - MAX_STORIES) " more: narrow the search." } }
             @if report.stories.is_empty() && report.searched.len() > 1 { p {
@@ -89,22 +82,22 @@ impl StorySection {
         }
     }
 
-    fn undo_button(&self, search: &QueueSearch, story: &MessageStory, report: &StoryReport) -> Markup {
-        let is_discarded = story.state == StoryState::Discarded;
+    fn undo_button(&self, search: &QueueSearch, story: &MessageStory) -> Markup {
         let Some(source) = &story.undo else {
-            return html! { @if is_discarded { p.muted { "No copy was found from which to undo the discard." } } };
+            return html! { @if story.state == StoryState::Discarded { p.muted { "No copy was found from which to undo the discard." } } };
         };
-        let refusal = match report.exports.get(&source.fingerprint) {
-            _ if self.is_read_only => Some(READ_ONLY),
-            Some(UndoExport::Lines(_)) => None,
-            Some(UndoExport::TooLarge) => Some("It is too large for the console: use redrive inspect."),
-            None => Some("This needs its last copy to match the search, with a visible body and headers."),
+        let address = match (search.queue.source.pipeline(), &source.place) {
+            _ if self.is_read_only => Err(READ_ONLY),
+            (Some(pipeline), _) => {
+                let namespace = pipeline.metadata.namespace.as_deref().unwrap_or_default();
+                source.pipeline_replay(namespace, &pipeline.dead_letter_queues()).ok_or(USE_COMMAND)
+            }
+            (None, CopyPlace::Archive(path)) => replay_of_archive(path).ok_or(USE_COMMAND),
+            (None, _) => Err(USE_COMMAND),
         };
-        let action = search.address(&format!("/undo/{}", source.fingerprint), &search.filter);
-        html! { form.actions method="post" action=(action) {
-            button.button disabled[refusal.is_some()] { @if is_discarded { "Undo the discard…" } @else { "Restore…" } }
-            @if let Some(why) = refusal { span.muted { (why) } }
-        } }
+        let address =
+            address.map(|replay| undo::address(&search.queue.path, replay, Some(source.fingerprint)));
+        html! { div.actions { (link_button("", "Undo the discard…", address)) } }
     }
 }
 
@@ -119,28 +112,4 @@ fn timeline_item(event: &StoryEvent) -> Markup {
             @if let Some(replay) = &event.actor.replay { " · " (replay) }
         }
     } }
-}
-
-/// Hands the copy to a restore, with its rights, its confirmation and its approval.
-pub(in crate::console) async fn undo(
-    State(console): ConsoleState,
-    Path((scope, name, fingerprint)): Path<(String, String, String)>,
-    Query(filter): Query<MessageFilter>,
-) -> PageResult {
-    let fingerprint: Fingerprint = fingerprint.parse().map_err(PageError::invalid)?;
-    let queue = writable_queue(&console, scope, name, &filter.cleared()).await?;
-    let read = console.stories.find(&queue.source, &filter);
-    let report = read.as_ref().and_then(|read| read.result()?.report.as_ref().ok());
-    let Some(UndoExport::Lines(lines)) = report.and_then(|report| report.exports.get(&fingerprint)) else {
-        let why = "the console no longer has this copy: go back, and search again";
-        return Err(ActionError::Conflict(why.to_owned()).into());
-    };
-    let requester = console.team().map(|_| TeamUser::current()).transpose()?;
-    let file = Bytes::copy_from_slice(lines);
-    let check = ConsoleRestore::check(queue.source.clone(), file, requester, &console.scans.stop);
-    let restore =
-        Box::pin(check).await.map_err(|error| PageError::invalid(capitalized(&error.describe())))?;
-    let page = address(&queue, &filter, &restore, "");
-    console.restores.add(Arc::new(restore))?;
-    Ok(Redirect::to(&page).into_response())
 }

@@ -25,10 +25,6 @@ pub(in crate::console) async fn require_restorer(source: &QueueSource) -> Result
         let may_replay = is_permitted(cluster, "create", None).await?;
         return require(may_replay, "a restore needs the redrive-requester role in this namespace");
     }
-    require(
-        pipeline.spec.broker.keeps_originals(),
-        "a restore counts as an edit, which no pipeline on this broker allows: ask a user with the broker's credentials to run redrive restore",
-    )?;
     let has_verb = is_permitted_on::<RetryPipeline>(cluster, "restore", Some(&pipeline.name_any())).await?;
     require(
         has_verb,
@@ -37,7 +33,7 @@ pub(in crate::console) async fn require_restorer(source: &QueueSource) -> Result
     let audit = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.audit);
     require(
         audit != Some(AuditLevel::Required),
-        "the pipeline has replayPolicy.audit: Required, and a restore writes no audit records: ask a user with the broker's credentials to run redrive restore",
+        "the pipeline has replayPolicy.audit: Required, and a restore writes no records to the audit stream: ask a user with the broker's credentials to run redrive restore",
     )?;
     if let Some(missing) = pipeline.missing_settings(&[PolicyNeed::Edit, PolicyNeed::Bodies]) {
         return Err(ActionError::Forbidden(format!(

@@ -1,5 +1,11 @@
 //! Checks an uploaded export, and publishes it in the background after its confirmation.
 
+use super::UndoneArchive;
+use crate::actions::input_file::{SizeLimit, read_bytes};
+use crate::actions::replay::direct_replay::earlier_files::ARCHIVE_SUFFIX;
+use crate::actions::replay::direct_replay::files::create_state_directory;
+use crate::actions::restore::JournalSettings;
+use crate::actions::restore::upload::UPLOAD_LIMIT;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -64,6 +70,12 @@ impl ConsoleRestoreError {
     }
 }
 
+impl UndoneArchive {
+    fn includes(&self, message: &Message) -> bool {
+        self.only.is_none_or(|only| only == Fingerprint::of(message))
+    }
+}
+
 struct CheckedRestore {
     restore: QueueRestore,
     checked: CheckedExport,
@@ -77,6 +89,7 @@ impl CheckedRestore {
         source: &QueueSource,
         export: &UploadedExport,
         restored_by: Option<String>,
+        undone: Option<&UndoneArchive>,
         stop: &CancellationToken,
     ) -> Result<Self, ConsoleRestoreError> {
         let (mut queue, broker) = source.open().await.map_err(ConsoleRestoreError::OpenQueue)?;
@@ -90,7 +103,12 @@ impl CheckedRestore {
                 .map_err(RestoreError::from)?;
             open.close().await;
         }
-        let messages = export.for_queue(queue.clone(), restored_by);
+        let mut messages = export.for_queue(queue.clone(), restored_by);
+        if let Some(undone) = undone {
+            messages.has_left_queue = true;
+            messages.file_name = Some(format!("{}{ARCHIVE_SUFFIX}", undone.files.name()));
+            messages.retain(|message| undone.includes(message))?;
+        }
         let mut restore = QueueRestore::open(client, messages, BTreeSet::new()).await?;
         match spawn_blocking(move || (restore.check(), restore)).await? {
             (Ok(checked), restore) => Ok(Self { restore, checked, queue, broker }),
@@ -126,8 +144,33 @@ impl ConsoleRestore {
         stop: &CancellationToken,
     ) -> Result<Self, ConsoleRestoreError> {
         let export = spawn_blocking(move || UploadedExport::decode(&file)).await??;
+        Self::check_export(source, export, requester, None, stop).await
+    }
+
+    /// As [`Self::check`], for the archives of a replay on this machine.
+    pub(in crate::console) async fn check_archive(
+        source: QueueSource,
+        undone: UndoneArchive,
+        stop: &CancellationToken,
+    ) -> Result<Self, ConsoleRestoreError> {
+        let paths = undone.files.archives.clone();
+        let read = move || {
+            let limit = SizeLimit { explanation: ": use redrive undo", ..UPLOAD_LIMIT };
+            let parts: Vec<_> = paths.iter().map(|path| read_bytes(path, limit)).collect::<Result<_, _>>()?;
+            UploadedExport::decode(&parts.concat())
+        };
+        Self::check_export(source, spawn_blocking(read).await??, None, Some(Arc::new(undone)), stop).await
+    }
+
+    async fn check_export(
+        source: QueueSource,
+        export: UploadedExport,
+        requester: Option<TeamUser>,
+        undone: Option<Arc<UndoneArchive>>,
+        stop: &CancellationToken,
+    ) -> Result<Self, ConsoleRestoreError> {
         let name = requester.as_ref().map(|user| user.name.clone());
-        let open = Box::pin(CheckedRestore::open(&source, &export, name, stop)).await?;
+        let open = Box::pin(CheckedRestore::open(&source, &export, name, undone.as_deref(), stop)).await?;
         open.restore.close().await;
         let messages = open.checked.totals.messages;
         let warnings = open
@@ -136,14 +179,23 @@ impl ConsoleRestore {
             .iter()
             .map(|(text, count)| format!("{count} of {messages} messages: {text}"))
             .collect();
-        let samples =
-            export.messages().take(MAX_SAMPLES).map(|message| to_sample(&message, &open.queue)).collect();
-        let origins = count_origins(export.clone(), open.queue.clone(), &open.broker).await?;
+        let is_wanted = |message: &Message| undone.as_ref().is_none_or(|undone| undone.includes(message));
+        let samples = export
+            .messages()
+            .filter(is_wanted)
+            .take(MAX_SAMPLES)
+            .map(|message| to_sample(&message, &open.queue))
+            .collect();
+        let origins = match undone {
+            Some(_) => ExportOrigins::default(),
+            None => count_origins(export.clone(), open.queue.clone(), &open.broker).await?,
+        };
         Ok(Self {
             id: secret().map_err(RestoreError::Unreadable)?,
             source,
             queue: open.queue.name,
             requester,
+            undone,
             sha256: export.sha256(),
             mebibytes: export.0.len().div_ceil(1 << 20),
             messages,
@@ -155,7 +207,7 @@ impl ConsoleRestore {
                 may_have_published: false,
                 warnings,
                 approver: None,
-                ledger_note: None,
+                unpublished: None,
             }),
         })
     }
@@ -185,15 +237,22 @@ impl ConsoleRestore {
         stop: &CancellationToken,
     ) -> Result<(), ConsoleRestoreError> {
         let words = self.source.capabilities().words;
-        let mut open = CheckedRestore::open(&self.source, export, restored_by, stop).await?;
+        let mut open =
+            CheckedRestore::open(&self.source, export, restored_by, self.undone.as_deref(), stop).await?;
         let report = |event| match event {
             RestoreEvent::Warning(text) => self.state().warnings.push(text),
             RestoreEvent::Restored(count) => self.state().restored = count,
         };
-        let result = open.restore.publish(&RestoreContext { accepted: &[], stop, report: &report }).await;
+        let justification =
+            self.undone.as_ref().map(|undone| undone.justification.clone()).unwrap_or_default();
+        let directory = self.requester.is_none().then(create_state_directory).and_then(Result::ok);
+        let journal = directory.map(|directory| JournalSettings { directory, justification });
+        let context =
+            RestoreContext { accepted: &[], allows_duplicates: false, journal, stop, report: &report };
+        let result = open.restore.publish(&context).await;
         let progress = open.restore.close().await;
         self.state().may_have_published = progress.may_have_published();
-        self.state().ledger_note = progress.describe_ledger(words);
+        self.state().unpublished = progress.describe_unpublished(words);
         let can_continue = progress.can_continue();
         let progress = progress.describe_stop(words);
         let Err(error) = result else { return Ok(()) };

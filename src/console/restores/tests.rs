@@ -35,6 +35,7 @@ fn upload_to(namespace: &str, user: &str) -> Arc<ConsoleRestore> {
             groups: Vec::new(),
             client,
         }),
+        undone: None,
         sha256: String::new(),
         mebibytes: 8,
         messages: 1,
@@ -46,7 +47,7 @@ fn upload_to(namespace: &str, user: &str) -> Arc<ConsoleRestore> {
             may_have_published: false,
             warnings: Vec::new(),
             approver: None,
-            ledger_note: None,
+            unpublished: None,
         }),
     })
 }

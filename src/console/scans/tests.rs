@@ -2,6 +2,7 @@
 
 use redrive_brokers::rabbitmq::connection::{Endpoint, EndpointParts};
 use redrive_replay::run::ReplayStage;
+use redrive_resources::WorkerCheckpoint;
 use redrive_resources::{ReplayProgress, Time};
 use rstest::rstest;
 use serde_json::json;
@@ -154,7 +155,10 @@ fn replay_outdates_only_earlier_scans(
     let [before, time, after] = [1, 2, 3].map(|second| Timestamp::constant(second, 0));
     let progress = ReplayProgress {
         stage_fields: stage.into(),
-        last_checkpoint: Some(Time(time)),
+        checkpoint: Some(WorkerCheckpoint {
+            last_checkpoint: Some(Time(time)),
+            ..WorkerCheckpoint::default()
+        }),
         ..ReplayProgress::default()
     };
     let summary = json!({

@@ -11,7 +11,6 @@ use serde_json::json;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
-use super::status_records;
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,10 +126,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     let Some(budget) = budget(pipeline) else {
         return unless_announced(AdmittedBy::NotRequired, None);
     };
-    let moved = pipeline
-        .status
-        .as_ref()
-        .map_or(0, |status| status_records::moved_without_approval(status, facts.now));
+    let moved = facts.finished.moved_without_approval(pipeline, facts.now);
     let left = budget.saturating_sub(moved).saturating_sub(facts.reserved_budget).max(0);
     match left > 0 && needed <= left {
         true => unless_announced(AdmittedBy::Budget, Some(needed)),
@@ -148,9 +144,6 @@ pub(super) fn explain_unverifiable(replay: &DlqReplay, pipeline: &RetryPipeline,
         || replay.spec.approval.is_some()
         || replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref());
     match doubtful_finding(replay, pipeline).filter(|_| !always_needs_policies) {
-        Some(finding) if budget(pipeline).is_none() && replay.finding(FindingCode::MayHaveRun).is_some() => {
-            format!("{finding}, which the operator can't verify")
-        }
         Some(finding) => format!("{finding}; {why}"),
         None => why.to_owned(),
     }

@@ -1,8 +1,12 @@
 //! The conditions of a replay, computed from its phase.
 
+use redrive_resources::conditions::cut;
 use redrive_resources::conditions::{MAX_MESSAGE, ReplayCondition, ReplayReason, put, shortened};
 use redrive_resources::field_phrase::FieldPhrase;
 use redrive_resources::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
+
+/// The maximum size of `status.waitsFor`, which is a column of `kubectl get`.
+const MAX_WAIT_TEXT: usize = 56;
 
 /// The phase of a replay, from which its conditions follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,11 +29,13 @@ pub(super) struct ReplayConditionUpdate {
     pub(super) message: String,
     /// Status, reason and message of the condition Approved. `None` keeps the condition as it is.
     pub(super) approved: Option<(&'static str, ReplayReason, String)>,
+    /// A few words for `status.waitsFor`. By default, that is the start of the message.
+    waits_for: Option<&'static str>,
 }
 
 impl ReplayConditionUpdate {
     pub(super) fn new(phase: ReplayPhase, reason: ReplayReason, message: impl Into<String>) -> Self {
-        Self { phase, reason, message: shortened(message.into()), approved: None }
+        Self { phase, reason, message: shortened(message.into()), approved: None, waits_for: None }
     }
 
     pub(super) fn waiting(reason: ReplayReason, message: impl Into<String>) -> Self {
@@ -46,6 +52,29 @@ impl ReplayConditionUpdate {
 
     pub(super) fn ended(reason: ReplayReason, message: impl Into<String>) -> Self {
         Self::new(ReplayPhase::Ended, reason, message)
+    }
+
+    pub(super) fn waiting_for(self, what: &'static str) -> Self {
+        Self { waits_for: Some(what), ..self }
+    }
+
+    /// `None` while messages move or are planned, and after the end.
+    fn describe_wait(&self, replay: &DlqReplay) -> Option<String> {
+        let has_reason = replay.progress().is_some_and(|progress| progress.message.is_some());
+        let waits = match self.phase {
+            ReplayPhase::Waiting => self.reason != ReplayReason::Planning,
+            ReplayPhase::Moving => has_reason,
+            ReplayPhase::Paused => true,
+            ReplayPhase::Ended => false,
+        };
+        let resume = (replay.spec.suspend && self.phase == ReplayPhase::Paused).then_some("redrive resume");
+        let first_clause = self
+            .message
+            .split([':', ';', '\n'])
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches("waiting for ");
+        waits.then(|| cut(self.waits_for.or(resume).unwrap_or(first_clause), MAX_WAIT_TEXT))
     }
 
     /// Adds the condition Approved.
@@ -68,7 +97,8 @@ pub(super) fn set_conditions(
 ) {
     let generation = object.metadata.generation;
     status.observed_generation = generation;
-    let ReplayConditionUpdate { phase, reason, message, approved } = update;
+    let ReplayConditionUpdate { phase, reason, message, approved, .. } = update;
+    status.waits_for = update.describe_wait(object);
     let message = &with_next_step(*reason, message);
     let mut set = |condition: ReplayCondition, state: &str, reason: ReplayReason, message: &str| {
         let kind = condition.as_str();
@@ -114,7 +144,7 @@ fn with_next_step(reason: ReplayReason, message: &str) -> String {
     if is_refused && advised.len() <= MAX_MESSAGE { advised } else { message.to_owned() }
 }
 
-/// Whether each message that has moved has a record in the audit stream.
+/// Whether each message that has moved has a record that outlasts the replay.
 fn audited(progress: Option<&ReplayProgress>, reason: ReplayReason) -> (&'static str, ReplayReason, String) {
     let count = |number: Option<i64>| number.filter(|count| *count > 0);
     if let Some(missing) = progress.and_then(|progress| count(progress.unaudited)) {
@@ -123,29 +153,40 @@ fn audited(progress: Option<&ReplayProgress>, reason: ReplayReason) -> (&'static
             shortened(format!("{missing} messages have moved without a record in the audit stream: {why}"));
         return ("False", ReplayReason::AuditStreamUnavailable, text);
     }
-    let has_all = |progress: &&ReplayProgress| {
-        count(progress.audited).is_some_and(|audited| audited >= progress.replayed + progress.quarantined)
+    let Some(progress) = progress.filter(|progress| progress.moved() > 0) else {
+        return ("Unknown", reason, "no moved message has been reported".to_owned());
     };
-    match progress.filter(has_all) {
-        Some(_) => {
+    let audited = progress.audited.unwrap_or_default();
+    let missing = progress.moved() - audited - progress.recorded.unwrap_or_default();
+    match &progress.audit_error {
+        _ if audited >= progress.moved() => {
             ("True", reason, "each message that has moved has a record in the audit stream".to_owned())
         }
-        None if progress.is_none_or(|progress| progress.replayed + progress.quarantined == 0) => {
-            ("Unknown", reason, "no moved message has been reported".to_owned())
-        }
-        None => {
-            ("Unknown", reason, "not every message that has moved was written to an audit stream".to_owned())
-        }
+        _ if missing <= 0 => (
+            "True",
+            reason,
+            "each message that has moved has a record, which `redrive audit` prints".to_owned(),
+        ),
+        Some(why) => (
+            "False",
+            ReplayReason::AuditRecordsRefused,
+            shortened(format!("{missing} messages have moved without a record: {why}")),
+        ),
+        None => (
+            "Unknown",
+            reason,
+            "not every message that has moved has a record that outlasts this resource".to_owned(),
+        ),
     }
 }
 
-/// The message of an audit stream failure for which no Kubernetes event was published yet.
-pub(super) fn new_audit_trouble<'a>(object: &DlqReplay, next: &'a DlqReplayStatus) -> Option<&'a str> {
+/// The condition of an audit failure for which no Kubernetes event was published yet.
+pub(super) fn new_audit_trouble<'a>(object: &DlqReplay, next: &'a DlqReplayStatus) -> Option<&'a Condition> {
     let is_trouble =
         |one: &&Condition| one.type_ == ReplayCondition::Audited.as_str() && one.status == "False";
     let before = object.status.iter().flat_map(|status| &status.conditions);
     let is_known = before.clone().any(|one| is_trouble(&one));
-    next.conditions.iter().find(is_trouble).filter(|_| !is_known).map(|one| one.message.as_str())
+    next.conditions.iter().find(is_trouble).filter(|_| !is_known)
 }
 
 #[cfg(test)]

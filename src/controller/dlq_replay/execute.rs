@@ -1,12 +1,15 @@
 //! Carries out the step that the decision has chosen.
 
+use super::{overdue_originals, record_limit};
+use crate::controller::patch_status::{patch_status, set};
+use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_resources::conditions::{ReplayReason, now};
-use redrive_resources::{Admission, DlqReplay, ReplayRecord};
+use redrive_resources::{Admission, DlqReplay};
 use redrive_topology::formatting::counted;
 use redrive_worker::plan::NewPlan;
 
@@ -16,9 +19,7 @@ use super::facts::ReplayFacts;
 use super::make_plan::{lock_between_rounds, make_plan};
 use super::step::ReplayStep;
 use super::update_status::{conclude, save};
-use super::{
-    ReplayError, decoded, finalizer, finished_replays, replay_history, resolve, status_records, uid,
-};
+use super::{ReplayError, decoded, finalizer, finished_replays, replay_history, resolve, uid};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::events::EventKind;
@@ -53,11 +54,7 @@ pub(super) async fn execute(
             return Ok(WHILE_PLANNING);
         }
         ReplayStep::SavePlan(plan) => save_plan(replay, *plan, context, words).await?,
-        ReplayStep::DropPlan => {
-            let text = "no user has reviewed the plan, so it is made again for the start";
-            let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, text);
-            save(replay, &update, context, |status| status.plan = None).await?;
-        }
+        ReplayStep::DropPlan => drop_plan(replay, context).await?,
         ReplayStep::Wait(update, recheck) => {
             replays.plans.on_wait(&uid(replay));
             replays.claims.release(replay);
@@ -86,10 +83,13 @@ pub(super) async fn execute(
             return Ok(WHILE_STOPPING);
         }
         ReplayStep::End(update) => end(&update, facts, context).await?,
-        ReplayStep::CleanUp { record, has_run } => return clean_up(record, has_run, facts, context).await,
-        ReplayStep::KeepPlan(record, recheck) => {
-            write_records(record, true, facts, context).await?;
-            replay_history::remember_end(client, replay, facts.pipeline.as_ref()).await?;
+        ReplayStep::CleanUp => return clean_up(facts, context).await,
+        ReplayStep::Remember => {
+            write_records(facts, context).await?;
+            finalizer::mark_as_run(client, replay).await?;
+        }
+        ReplayStep::KeepPlan(recheck) => {
+            write_records(facts, context).await?;
             replays.claims.release(replay);
             return Ok(recheck);
         }
@@ -97,6 +97,13 @@ pub(super) async fn execute(
         ReplayStep::Idle(recheck) => return Ok(recheck),
     }
     Ok(AT_ONCE)
+}
+
+async fn drop_plan(replay: &DlqReplay, context: &Arc<Context>) -> Result<(), ReplayError> {
+    let text = "no user has reviewed the plan, so it is made again for the start";
+    let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, text);
+    save(replay, &update, context, |status| status.plan = None).await?;
+    Ok(())
 }
 
 fn start_plan(facts: &ReplayFacts<'_>, shared: &Arc<Context>) {
@@ -210,36 +217,56 @@ async fn adopt_run(kills: Option<i64>, facts: &ReplayFacts<'_>, context: &Contex
 }
 
 /// Writes what keeps a replay that has ended from running again, and charges its pipeline's budget. Idempotent.
-async fn write_records(
-    record: Option<ReplayRecord>,
-    has_run: bool,
-    facts: &ReplayFacts<'_>,
-    context: &Context,
-) -> Result<(), WriteError> {
+async fn write_records(facts: &ReplayFacts<'_>, context: &Arc<Context>) -> Result<(), WriteError> {
     let replay = &facts.replay;
     context.replays.plans.forget(&uid(replay));
-    if let Some(record) = record {
-        status_records::remember(&context.client, replay, &record).await?;
+    let history = replay_history::remember_end(&context.client, replay, facts.pipeline.as_ref()).await?;
+    let Some((history, pipeline)) = history.zip(facts.pipeline.as_ref()) else { return Ok(()) };
+    let own = history.replays.iter().filter(|record| record.uid == uid(replay));
+    overdue_originals::schedule(
+        pipeline,
+        own.filter_map(|record| history.blocked_expiry(record, facts.now)),
+        context,
+    );
+    if replay.progress().is_some_and(|progress| progress.recorded.is_some()) {
+        tokio::spawn(record_limit::enforce(context.clone()));
     }
-    if has_run {
-        finished_replays::remember(replay, facts.pipeline.as_ref(), context).await?;
+    if finished_replays::counts_as_run(replay) {
+        finished_replays::mark_on_broker(history.run_hashes(), pipeline, context).await;
     }
     Ok(())
 }
 
-async fn clean_up(
-    record: Option<ReplayRecord>,
-    has_run: bool,
-    facts: &ReplayFacts<'_>,
-    context: &Context,
-) -> Result<Recheck, ReplayError> {
+/// Lets the pipeline's readers know that its queues have changed.
+async fn announce_end(facts: &ReplayFacts<'_>, context: &Context) -> Result<(), WriteError> {
+    let replay = &facts.replay;
+    let summary = replay.summary().filter(|_| replay.admission().is_some() && !replay.is_automatic());
+    let Some((summary, pipeline)) = summary.zip(facts.pipeline.as_ref()) else { return Ok(()) };
+    if pipeline.status.as_ref().is_none_or(|status| status.last_replay.as_ref() >= Some(&summary.finished)) {
+        return Ok(());
+    }
+    match patch_status(
+        &context.client,
+        pipeline,
+        true,
+        vec![set("lastReplay", &json!(summary.finished))],
+        true,
+    )
+    .await
+    {
+        Ok(_) | Err(WriteError::Gone) => Ok(()),
+        Err(error) => Err(error),
+    }
+}
+
+async fn clean_up(facts: &ReplayFacts<'_>, context: &Arc<Context>) -> Result<Recheck, ReplayError> {
     let replay = &facts.replay;
     let replays = &context.replays;
-    write_records(record, has_run, facts, context).await?;
+    write_records(facts, context).await?;
+    announce_end(facts, context).await?;
     if replay.admission().is_some() && !replays.workers.stop(replay).await? {
         return Ok(WHILE_STOPPING);
     }
-    replay_history::remember_end(&context.client, replay, facts.pipeline.as_ref()).await?;
     if !replay.spec.dry_run && replay.status.as_ref().is_some_and(|status| status.accepted.is_some()) {
         replays.stored_plans.delete(replay).await?;
     }

@@ -23,7 +23,8 @@ pub(super) struct ReplayFacts<'a> {
     pub(super) pipeline: Option<RetryPipeline>,
     /// Why the grants of the RabbitmqCluster forbid the replay's target.
     pub(super) beyond_grants: Option<String>,
-    /// The replays that have run, in addition to those in the pipeline's status.
+    /// Why the queue for the originals takes no copies, if the replay is about to start and needs them.
+    pub(super) originals_obstacle: Option<String>,
     pub(super) finished: FinishedReplays,
     pub(super) turn: Turn,
     /// Differs from `turn` while an adaptive replay runs.
@@ -49,6 +50,7 @@ impl<'a> ReplayFacts<'a> {
             settings,
             pipeline: None,
             beyond_grants: None,
+            originals_obstacle: None,
             finished: FinishedReplays::default(),
             turn: Turn::Free,
             plan_turn: Turn::Free,

@@ -22,7 +22,7 @@ pub(super) async fn add(client: &Client, object: &DlqReplay) -> Result<DlqReplay
 /// Marks a replay that may move messages from now on.
 pub(super) async fn mark_as_run(client: &Client, object: &DlqReplay) -> Result<DlqReplay, WriteError> {
     let patch = json!({"metadata": {
-        "uid": object.metadata.uid, "annotations": {HAS_RUN: super::status_records::run_mark(object)},
+        "uid": object.metadata.uid, "annotations": {HAS_RUN: super::finished_replays::run_mark(object)},
     }});
     written(api(client, object).patch(&object.name_any(), &PatchParams::default(), &Patch::Merge(&patch)))
         .await

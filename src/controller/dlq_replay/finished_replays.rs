@@ -1,225 +1,158 @@
-//! Finished replays, recorded in a ConfigMap in the operator's namespace. A pipeline's status records them too, but is
-//! lost when the pipeline is deleted.
+//! Keeps a finished replay from running again, and charges its pipeline's budget.
+//!
+//! The pipeline's `ReplayHistory` has the hash of each replay that has run. The broker has a copy of the last hashes, for a
+//! cluster that is built again. A replay's annotation has its own hash, for a backup of that replay alone.
 
-use k8s_openapi::ByteString;
-use k8s_openapi::api::core::v1::ConfigMap;
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
-use kube::api::PostParams;
-use kube::{Api, ResourceExt};
-use redrive_resources::{DlqReplay, RetryPipeline};
-use redrive_topology::finding::Finding;
-use redrive_topology::finding_code::FindingCode;
-use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
+use std::time::Duration;
 
-use super::status_records::spec_hash;
+use jiff::Timestamp;
+use kube::ResourceExt;
+use redrive_brokers::interface::{Broker, BrokerError, RunMarkPlace};
+use redrive_resources::AdmittedBy;
+use redrive_resources::DlqReplay;
+use redrive_resources::HourlyMoves;
+use redrive_resources::RetryPipeline;
+use redrive_resources::annotations::HAS_RUN;
+use redrive_resources::conditions::ReplayReason;
+use redrive_resources::replay_history::{ReplayHistorySpec, RunHash};
+
+use super::released_records::{self, ReleasedHashes};
+use super::resolve;
 use crate::controller::Context;
-use crate::controller::api_server::{WriteError, written};
 
-/// The ConfigMap, and its key for the concatenated hashes, oldest first.
-const NAME: &str = "redrive-finished-replays";
-const KEY: &str = "hashes";
+/// A broker that is down must not keep a finished replay's turn. The next replay writes the missed hash too.
+const MARK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The length of a hash in bytes.
-const LENGTH: usize = 8;
+pub(super) const HAS_RUN_BEFORE: &str =
+    "a replay of this name and spec has run before: use another name for a new replay";
 
-/// The maximum number of hashes, one for each replay and one for each pipeline: 160 KB.
-const MAX_HASHES: usize = 20_000;
-
-/// Immediate attempts to write a record, before the usual backoff.
-const ATTEMPTS: usize = 10;
-
-/// The time after a pipeline within which a GitOps tool is expected to apply its old replays.
-const APPLIED_TOGETHER: SignedDuration = SignedDuration::from_mins(5);
-
-fn hash(replay: &DlqReplay) -> [u8; LENGTH] {
-    let pipeline = &replay.spec.pipeline_ref.name;
-    digest(&json!([replay.namespace(), pipeline, replay.name_any(), spec_hash(&replay.spec)]))
-}
-
-/// The entry which shows that the replays of the resource with this UID are recorded under this pipeline's name.
-fn pipeline_hash(pipeline: &RetryPipeline, uid: &str) -> [u8; LENGTH] {
-    digest(&json!([pipeline.namespace(), pipeline.name_any(), uid]))
-}
-
-/// JSON delimits its strings, so no two lists give the same bytes.
-fn digest(values: &Value) -> [u8; LENGTH] {
-    let mut hash = [0; LENGTH];
-    hash.copy_from_slice(&Sha256::digest(values.to_string())[..LENGTH]);
-    hash
-}
-
-/// The hashes in the ConfigMap.
+/// What the cluster knows of the finished replays of one pipeline.
 #[derive(Clone, Debug, Default)]
-pub(super) struct FinishedReplays(Vec<u8>);
+pub(super) struct FinishedReplays {
+    pub(super) history: ReplayHistorySpec,
+    pub(super) released: ReleasedHashes,
+}
 
 impl FinishedReplays {
-    pub(super) async fn read(context: &Context) -> Result<Self, WriteError> {
-        let found = allowed(written(api(context).get_opt(NAME)).await)?.flatten();
-        Ok(found.as_ref().map(Self::of).unwrap_or_default())
+    pub(super) fn has_run(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> bool {
+        self.history.run_hashes().contains(&replay.run_hash())
+            || pipeline.status.as_ref().is_some_and(|status| released_records::is_in_status(status, replay))
+            || self.released.has_run(replay)
     }
 
-    fn of(config_map: &ConfigMap) -> Self {
-        let data = config_map.binary_data.as_ref().and_then(|data| data.get(KEY));
-        Self(data.map(|bytes| bytes.0.clone()).unwrap_or_default())
-    }
-
-    fn contains(&self, hash: [u8; LENGTH]) -> bool {
-        self.0.chunks_exact(LENGTH).any(|known| known == hash)
-    }
-
-    /// Whether a replay of this name and spec has run for a pipeline of this name.
-    pub(super) fn has_run(&self, replay: &DlqReplay) -> bool {
-        self.contains(hash(replay))
-    }
-
-    /// Adds a replay and its pipeline, and drops the oldest hashes.
-    pub(super) fn add(&mut self, replay: &DlqReplay, pipeline: Option<&RetryPipeline>) {
-        let of_pipeline =
-            pipeline.map(|pipeline| pipeline_hash(pipeline, &pipeline.uid().unwrap_or_default()));
-        let of_pipeline = of_pipeline.filter(|hash| !self.contains(*hash));
-        self.append(of_pipeline.into_iter().chain([hash(replay)]));
-    }
-
-    /// Adds a pipeline that has run no replay, unless it has inherited an unknown history.
-    pub(super) fn add_unused(&mut self, pipeline: &RetryPipeline) {
-        if self.unknown_takeover(pipeline).is_none() {
-            self.append([pipeline_hash(pipeline, &pipeline.uid().unwrap_or_default())]);
-        }
-    }
-
-    fn append(&mut self, hashes: impl IntoIterator<Item = [u8; LENGTH]>) {
-        self.0.extend(hashes.into_iter().flatten());
-        self.0.drain(..self.0.len().saturating_sub(MAX_HASHES * LENGTH));
-    }
-
-    /// A finding for a replay that was created together with a pipeline whose earlier replays this cluster has not
-    /// recorded.
-    pub(super) fn takeover_finding(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> Option<Finding> {
+    /// The message for a replay that [has run](Self::has_run).
+    pub(super) fn describe_run(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> String {
         let words = pipeline.spec.broker.capabilities().words;
-        let until = self.unknown_takeover(pipeline)?.checked_add(APPLIED_TOGETHER).unwrap_or(Timestamp::MAX);
-        let message = format!(
-            "this replay may have run for the previous owner of the {}. If it has not, create it again after \
-             {until}, five minutes after the pipeline took them over. This replay needs an approval",
-            words.queues
-        );
-        (replay.creation_timestamp()?.0 <= until).then(|| Finding::warning(FindingCode::MayHaveRun, message))
+        let mut ended = self.history.replays.iter().rev().filter(|record| record.name == replay.name_any());
+        let Some((record, result)) = ended.find_map(|record| {
+            Some((record, record.result.filter(|result| *result != ReplayReason::AlreadyRun)?))
+        }) else {
+            return HAS_RUN_BEFORE.to_owned();
+        };
+        format!(
+            "a replay of this name and spec ended as {result} and {} {} {}: use another name for a new replay",
+            record.operation.participle(words),
+            record.removed(),
+            words.messages
+        )
     }
 
-    /// When the pipeline took over from a resource whose replays are not recorded.
-    fn unknown_takeover(&self, pipeline: &RetryPipeline) -> Option<Timestamp> {
-        let status = pipeline.status.as_ref()?;
-        let previous = pipeline_hash(pipeline, status.taken_over_from.as_deref().unwrap_or_default());
-        status.taken_over.as_ref().filter(|_| !self.contains(previous)).map(|time| time.0)
+    /// The messages that have moved without approval in the last 24 hours.
+    pub(super) fn moved_without_approval(&self, pipeline: &RetryPipeline, now: Timestamp) -> i64 {
+        let released = pipeline
+            .status
+            .as_ref()
+            .map_or(0, |status| released_records::moved_without_approval(status, now));
+        HourlyMoves::sum_recent(self.history.unapproved.iter().cloned(), now).saturating_add(released)
     }
 }
 
-/// Records a replay that has run. Idempotent.
-pub(super) async fn remember(
+/// Whether an ended replay must not be created again. One that was refused may. Only the operator can start an automatic
+/// one.
+pub(super) fn counts_as_run(replay: &DlqReplay) -> bool {
+    // A replay that has selected nothing must not move later messages if it is applied again.
+    let has_selected_nothing =
+        matches!(replay.phase(), Some(ReplayReason::Completed | ReplayReason::ScanLimitReached));
+    (replay.admission().is_some() || replay.spec.cancel || has_selected_nothing)
+        && !replay.spec.dry_run
+        && !replay.is_automatic()
+}
+
+/// What an ended replay takes from the budget. `None` if an earlier version has charged it.
+pub(super) fn unapproved_moves(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Option<HourlyMoves> {
+    let summary = replay
+        .summary()
+        .filter(|_| replay.admission().is_some_and(|start| start.by != AdmittedBy::Approval))?;
+    let is_charged = pipeline
+        .and_then(|pipeline| pipeline.status.as_ref())
+        .is_some_and(|status| released_records::is_in_status(status, replay));
+    let counts = [Some(summary.replayed), summary.quarantined, summary.uncounted];
+    (!is_charged).then(|| HourlyMoves {
+        finished: summary.finished.clone(),
+        moved: counts.into_iter().flatten().fold(0, i64::saturating_add),
+    })
+}
+
+fn to_hex(hash: &[u8]) -> String {
+    hash.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The annotation that a replay gets before it may move messages.
+pub(super) fn run_mark(replay: &DlqReplay) -> String {
+    format!("{}/{}", replay.uid().unwrap_or_default(), to_hex(&replay.run_hash()))
+}
+
+/// Whether a replay has the annotation from [`run_mark`]. That of an earlier version has another hash.
+pub(super) fn is_marked(replay: &DlqReplay) -> bool {
+    replay.annotations().get(HAS_RUN) == Some(&run_mark(replay))
+}
+
+/// Whether another replay of this name and spec has run, and this one is its copy from a backup.
+pub(super) fn is_copy_of_run(replay: &DlqReplay) -> bool {
+    let Some((uid, hash)) = replay.annotations().get(HAS_RUN).and_then(|mark| mark.split_once('/')) else {
+        return false;
+    };
+    let own_hashes = [to_hex(&replay.run_hash()), to_hex(&released_records::short_hash(replay))];
+    own_hashes.iter().any(|own| own == hash) && replay.metadata.uid.as_deref() != Some(uid)
+}
+
+/// Whether the broker remembers the replay. A user who may not read its marks has written none.
+pub(super) async fn is_marked_on_broker(
     replay: &DlqReplay,
-    pipeline: Option<&RetryPipeline>,
-    context: &Context,
-) -> Result<(), WriteError> {
-    let add = |finished: &mut FinishedReplays| {
-        if !finished.has_run(replay) {
-            finished.add(replay, pipeline);
+    pipeline: &RetryPipeline,
+    broker: &dyn Broker,
+) -> Result<bool, BrokerError> {
+    let dlq = pipeline.spec.dead_letter_name();
+    match broker.read_run_marks(to_place(pipeline, &dlq)).await {
+        Err(BrokerError::Forbidden { .. } | BrokerError::NotFound { .. }) => Ok(false),
+        marks => Ok(marks?.contains(&replay.run_hash())),
+    }
+}
+
+/// Copies the last of a history's hashes to the broker, unless it has them.
+pub(super) async fn mark_on_broker(hashes: &[RunHash], pipeline: &RetryPipeline, context: &Context) {
+    let write = async {
+        let broker = resolve::own_broker(pipeline, context).await.map_err(|error| error.to_string())?;
+        let dlq = pipeline.spec.dead_letter_name();
+        let place = to_place(pipeline, &dlq);
+        let found = broker.read_run_marks(place).await.map_err(|error| error.to_string())?;
+        let marks = found.clone().with(hashes);
+        match marks == found {
+            true => Ok(()),
+            false => broker.write_run_marks(place, &marks).await.map_err(|error| error.to_string()),
         }
     };
-    update(context, add).await
-}
-
-/// Records that a deleted pipeline has run no replay, so that the replays of its successor need not wait.
-pub(in crate::controller) async fn remember_unused(pipeline: &RetryPipeline, context: &Context) {
-    if let Err(error) = update(context, |finished| finished.add_unused(pipeline)).await {
-        tracing::warn!(%error, "the operator can't record that a deleted pipeline has run no replay");
-    }
-}
-
-async fn update(context: &Context, change: impl Fn(&mut FinishedReplays)) -> Result<(), WriteError> {
-    let api = api(context);
-    for _ in 0..ATTEMPTS {
-        let Some(found) = allowed(written(api.get_opt(NAME)).await)? else { return Ok(()) };
-        let exists = found.is_some();
-        let mut next = found.unwrap_or_default();
-        let mut finished = FinishedReplays::of(&next);
-        change(&mut finished);
-        if finished.0 == FinishedReplays::of(&next).0 {
-            return Ok(());
-        }
-        next.metadata.name = Some(NAME.to_owned());
-        next.binary_data.get_or_insert_default().insert(KEY.to_owned(), ByteString(finished.0));
-        // A concurrent write causes a conflict, and another attempt.
-        let result = match exists {
-            true => written(api.replace(NAME, &PostParams::default(), &next)).await,
-            false => written(api.create(&PostParams::default(), &next)).await,
-        };
-        match allowed(result) {
-            Err(WriteError::Conflict | WriteError::Gone) => {}
-            other => return other.map(|_| ()),
-        }
-    }
-    Err(WriteError::Conflict)
-}
-
-fn api(context: &Context) -> Api<ConfigMap> {
-    Api::namespaced(context.client.clone(), &context.replays.namespace)
-}
-
-/// `None` if the operator has no permission, as with the roles of earlier versions. Pipelines keep records as well.
-fn allowed<T>(result: Result<T, WriteError>) -> Result<Option<T>, WriteError> {
-    match result {
-        Err(error) if error.is_forbidden() => {
-            tracing::warn!(%error, "the operator can't record finished replays in the ConfigMap redrive-finished-replays: apply the roles of this version");
-            Ok(None)
-        }
-        result => result.map(Some),
+    if let Err(error) =
+        tokio::time::timeout(MARK_TIMEOUT, Box::pin(write)).await.unwrap_or_else(|late| Err(late.to_string()))
+    {
+        tracing::warn!(
+            error,
+            pipeline = pipeline.name_any(),
+            "the broker has no record of a finished replay, which could run again in a new cluster"
+        );
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use serde::Deserialize;
-
-    use super::*;
-
-    #[test]
-    fn replays_that_a_released_version_has_recorded_are_known() {
-        assert_known(
-            include_str!("../../../tests/released/edcfc26/finished-replays.yaml"),
-            include_str!("../../../tests/released/edcfc26/replays.yaml"),
-        );
-        assert_known(
-            include_str!("../../../tests/released/f263f3a/finished-replays.yaml"),
-            include_str!("../../../tests/released/f263f3a/replays.yaml"),
-        );
-        assert_known(
-            include_str!("../../../tests/released/8379fc7/finished-replays.yaml"),
-            include_str!("../../../tests/released/8379fc7/replays.yaml"),
-        );
-        assert_known(
-            include_str!("../../../tests/released/3b39ebf/finished-replays.yaml"),
-            include_str!("../../../tests/released/3b39ebf/replays.yaml"),
-        );
-        assert_known(
-            include_str!("../../../tests/released/d0c58ec/finished-replays.yaml"),
-            include_str!("../../../tests/released/d0c58ec/replays.yaml"),
-        );
-        assert_known(
-            include_str!("../../../tests/released/7f8b5ca/finished-replays.yaml"),
-            include_str!("../../../tests/released/7f8b5ca/replays.yaml"),
-        );
-    }
-
-    fn assert_known(config_map: &str, replays: &str) {
-        let finished = FinishedReplays::of(&serde_yaml::from_str(config_map).unwrap());
-        let documents =
-            serde_yaml::Deserializer::from_str(replays).map(|one| Value::deserialize(one).unwrap());
-        let items = documents.flat_map(|one| one["items"].as_array().cloned().unwrap_or_else(|| vec![one]));
-        let replays: Vec<DlqReplay> = items.map(|one| serde_json::from_value(one).unwrap()).collect();
-        let was_admitted = |replay: &DlqReplay| replay.status.as_ref().unwrap().admission.is_some();
-        assert!(replays.iter().any(was_admitted));
-        for replay in replays.iter().filter(|replay| was_admitted(replay) || replay.spec.dry_run) {
-            assert_eq!(finished.has_run(replay), was_admitted(replay), "{}", replay.name_any());
-        }
-    }
+fn to_place<'a>(pipeline: &'a RetryPipeline, dlq: &'a str) -> RunMarkPlace<'a> {
+    RunMarkPlace { vhost: pipeline.spec.vhost(), work_queue: &pipeline.spec.source.queue.name, dlq }
 }

@@ -1,12 +1,17 @@
 //! Reads the facts of a replay.
 
+use super::approval::ApprovalState;
+use super::line::Turn;
+use super::released_records::ReleasedHashes;
+use super::{originals, replay_history};
 use k8s_openapi::jiff::Timestamp;
 use kube::{Api, ResourceExt};
 use redrive_resources::{DlqReplay, Time};
+use redrive_resources::{ReplayPlan, RetryPipeline};
+use redrive_topology::finding_code::FindingCode;
 
 use super::decision::current_plan;
 use super::facts::ReplayFacts;
-use super::finished_replays::FinishedReplays;
 use super::{ReplayError, approval, decoded, finalizer, line, refusal, resolve, uid};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
@@ -41,23 +46,40 @@ async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<
     let stored = replays.all();
     let all = decoded(&stored);
     facts.planning = replays.plans.state(&uid(replay));
-    // The turn is read first. If this replay has it, the pipeline has the record of the previous replay, and the budget
+    // The turn is read first. If this replay has it, the history has the record of the previous replay, and the budget
     // is exact.
     facts.turn = replays.claims.turn(replay, &all);
     facts.plan_turn = replays.claims.plan_turn(replay, &all);
     facts.pipeline = resolve::pipeline(replay, context).await?;
     let Ok(pipeline) = refusal::usable_pipeline(replay, facts.pipeline.as_ref()) else { return Ok(()) };
+    facts.finished.history = replay_history::read(&context.client, replay).await?;
     facts.reserved_budget =
-        pipeline.status.as_ref().map_or(0, |status| line::reserved_budget(replay, &all, status));
+        line::reserved_budget(replay, &all, |other| facts.finished.has_run(other, pipeline));
     facts.beyond_grants = resolve::beyond_grants(replay, pipeline, context).await?;
     match current_plan(facts, pipeline) {
-        None => facts.finished = FinishedReplays::read(context).await?,
+        None => facts.finished.released = ReleasedHashes::read(context).await?,
         Some(plan) if approval::state(facts, pipeline, plan).needs_verification() => {
             facts.unverifiable = resolve::unverifiable(replay, Time(facts.now), pipeline, context).await?;
         }
         Some(_) => {}
     }
+    if let Some(plan) =
+        current_plan(facts, pipeline).filter(|plan| needs_originals_check(facts, pipeline, plan))
+    {
+        facts.originals_obstacle = Box::pin(originals::find_obstacle(replay, pipeline, plan, context)).await;
+    }
     Ok(())
+}
+
+/// Whether the replay needs copies and could start now. A fresh plan has just made the check.
+fn needs_originals_check(facts: &ReplayFacts<'_>, pipeline: &RetryPipeline, plan: &ReplayPlan) -> bool {
+    let spec = &facts.replay.spec;
+    let is_checked = facts.planning.is_fresh && facts.replay.finding(FindingCode::OriginalsKept).is_some();
+    let is_due = !spec.dry_run && !spec.suspend && !matches!(facts.turn, Turn::Taken { .. });
+    plan.facts().originals.as_ref().is_some_and(|originals| originals.is_required)
+        && is_due
+        && !is_checked
+        && matches!(approval::state(facts, pipeline, plan), ApprovalState::Given(_))
 }
 
 async fn while_running(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<(), ReplayError> {

@@ -11,9 +11,9 @@ use kube::ResourceExt;
 use parking_lot::Mutex;
 use redrive_replay::run::ReplayStage;
 use redrive_resources::conditions::ReplayReason;
-use redrive_resources::{DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
+use redrive_resources::{DlqReplay, DlqReplayStatus, ReplayTo};
 
-use super::{finalizer, status_records};
+use super::finalizer;
 
 /// Namespace and name of a pipeline.
 type ReplayedPipeline = (String, String);
@@ -116,10 +116,11 @@ pub(super) fn next<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> Option<&
 }
 
 /// Messages that the pipeline's other replays may move without approval, and that its status doesn't record yet.
-pub(super) fn reserved_budget(replay: &DlqReplay, all: &[&DlqReplay], status: &RetryPipelineStatus) -> i64 {
-    let has_record = |other: &DlqReplay| {
-        status_records::has_run(status, &other.name_any(), &status_records::spec_hash(&other.spec)).is_some()
-    };
+pub(super) fn reserved_budget(
+    replay: &DlqReplay,
+    all: &[&DlqReplay],
+    has_record: impl Fn(&DlqReplay) -> bool,
+) -> i64 {
     let unrecorded = others(replay, all).filter(|other| is_unrecorded(other) && !has_record(other));
     let unapproved = unrecorded.filter_map(DlqReplay::admission).filter(|one| one.uses_budget());
     unapproved.map(|admission| admission.max_messages.unwrap_or(i64::MAX)).fold(0, i64::saturating_add)
@@ -242,7 +243,7 @@ mod tests {
         assert_eq!(claims.turn(&b, &[&ended]), Turn::Free);
         ended.metadata.finalizers = Some(vec![REPLAY_FINALIZER.to_owned()]);
         assert_eq!(claims.turn(&b, &[&ended]), taken_by("a"));
-        assert_eq!(reserved_budget(&b, &[&ended], &RetryPipelineStatus::default()), 10);
+        assert_eq!(reserved_budget(&b, &[&ended], |_| false), 10);
     }
 
     #[test]
@@ -271,7 +272,7 @@ mod tests {
             status[field] = value;
             let mut paused = replay("a", "orders", status);
             assert_eq!(claims.turn(&b, &[&paused]), Turn::Free, "{field}");
-            assert_eq!(reserved_budget(&b, &[&paused], &RetryPipelineStatus::default()), 5);
+            assert_eq!(reserved_budget(&b, &[&paused], |_| false), 5);
             paused.spec.to = Some(ReplayTo::Discard {});
             assert_eq!(claims.turn(&b, &[&paused]), taken_by("a"));
         }
@@ -285,7 +286,7 @@ mod tests {
         let waiting = replay("a", "orders", status);
         assert_eq!(turn(&new("b"), None, &[&waiting]), Turn::Free);
         assert!(!waiting.needs_queue());
-        assert_eq!(reserved_budget(&new("b"), &[&waiting], &RetryPipelineStatus::default()), 5);
+        assert_eq!(reserved_budget(&new("b"), &[&waiting], |_| false), 5);
     }
 
     #[test]
@@ -319,6 +320,6 @@ mod tests {
             &replay("d", "carts", admitted("Budget", 7)),
             &replay("b", "orders", admitted("Budget", 9)),
         ];
-        assert_eq!(reserved_budget(&new("b"), &all, &RetryPipelineStatus::default()), 5);
+        assert_eq!(reserved_budget(&new("b"), &all, |_| false), 5);
     }
 }

@@ -1,12 +1,16 @@
 //! Makes the plan of a `DlqReplay`, with the findings that concern its pipeline and the operator.
 
+use super::finished_replays::{HAS_RUN_BEFORE, is_marked_on_broker};
+use super::undo::{self, FoundOriginals};
+use crate::controller::retry_pipeline::replay_endpoint;
+use redrive_resources::replay_history::ReplayHistorySpec;
+use redrive_resources::{ReplayOperation, ReplayTo};
 use std::sync::Arc;
 use std::time::Duration;
 
 use redrive_brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::settings::ReplayTarget;
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{DlqReplay, MessageKey, ReplayPlan, RetryPipeline};
 use redrive_topology::finding::{Finding, Severity};
@@ -57,14 +61,14 @@ pub(super) async fn make_plan(
     let mut run = replay
         .to_settings(pipeline)
         .map_err(|error| PlanFailure::permanent(ReplayReason::InvalidSpec, error.to_string()))?;
-    add_history(&mut run, replay, pipeline, context)
+    let history = replay_history::read(&context.client, replay)
         .await
         .map_err(|error| failure(error.to_string(), true))?;
-    let broker = resolve::broker(pipeline, context, failed_before).await;
-    let broker = broker.map_err(|error| failure(error.to_string(), true))?;
-    if !replay.spec.dry_run {
-        originals::require_queue(&run, pipeline, &*broker, context).await?;
-    }
+    add_history(&mut run, replay, pipeline, &history, context)
+        .await
+        .map_err(|error| failure(error.to_string(), true))?;
+    let broker = Box::pin(prepare_broker(&mut run, replay, pipeline, context, failed_before, stop)).await?;
+    let mut log_retention = None;
     let mut may_repeat = true;
     let read = async {
         let queue = match locked {
@@ -76,30 +80,27 @@ pub(super) async fn make_plan(
         };
         // Each further attempt would hide the messages again, and count as a receive.
         may_repeat = !broker.capabilities().has_leased_reads;
+        log_retention = queue.state().and_then(|state| state.retention);
         let plan = plan::make_plan(&*queue, &run, stop, words).await;
         queue.close().await;
         plan
     };
     let result = Box::pin(read).await;
-    let mut plan = result.map_err(|error| {
-        tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
-        let message = match &error {
-            ScanError::Broker(error) if error.concerns_connection() => {
-                format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
-            }
-            error => error.to_string(),
-        };
-        failure(message, may_repeat && error.can_pass())
-    })?;
-    refuse_discard_of_retries(&mut plan.shown, &run.target);
+    let mut plan = result.map_err(|error| to_failure(&error, may_repeat, &run, pipeline))?;
+    refuse_discard_of_retries(&mut plan.shown, replay.spec.operation());
     require_recorded_ledger(&plan.shown, pipeline)?;
     if replay.is_automatic() && !pipeline.spec.uses_replay_topic(&replay.spec) {
         refuse_unknown_partitions(&mut plan.shown);
     }
-    if !run.withheld.is_empty() {
+    if let Some(undone) = replay.spec.undone_replay() {
+        let found = FoundOriginals::of(&plan.shown, run.withheld.len(), replay.spec.select.is_some());
+        let found = FoundOriginals { is_exact: found.is_exact || plan.messages.is_some(), ..found };
+        plan.shown.add_findings(undo::findings(undone, &found, &history, words));
+    } else if !run.withheld.is_empty() {
         plan.shown.add_findings([withheld_finding(plan.messages.is_some(), words)]);
     }
-    plan.shown.add_findings(plan::check_discard(&run, broker.capabilities()));
+    let originals = originals::to_finding(&run, replay, pipeline, &plan.shown, log_retention, context).await;
+    plan.shown.add_findings(originals);
     plan.shown.add_findings(replay.capped_rate_finding(pipeline));
     plan.shown.add_findings(check_headers(pipeline));
     plan.shown.add_findings(check_key(pipeline));
@@ -107,18 +108,76 @@ pub(super) async fn make_plan(
     Ok(plan)
 }
 
+fn to_failure(
+    error: &ScanError,
+    may_repeat: bool,
+    run: &RunSettings,
+    pipeline: &RetryPipeline,
+) -> PlanFailure {
+    tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
+    let message = match error {
+        ScanError::Broker(error) if error.concerns_connection() => {
+            format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
+        }
+        error => error.to_string(),
+    };
+    PlanFailure { reason: ReplayReason::PreflightFailed, message, can_pass: may_repeat && error.can_pass() }
+}
+
+/// Connects, and makes the requests and reads that precede the plan's own read.
+async fn prepare_broker(
+    run: &mut RunSettings,
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    context: &Context,
+    failed_before: bool,
+    stop: &CancellationToken,
+) -> Result<Arc<dyn Broker>, PlanFailure> {
+    let failure =
+        |message, can_pass| PlanFailure { reason: ReplayReason::PreflightFailed, message, can_pass };
+    let endpoint = replay_endpoint(pipeline, context, failed_before)
+        .await
+        .map_err(|error| failure(error.to_string(), true))?;
+    let broker = endpoint.client_for(run, context.replays.guard.clone());
+    let ordinary = endpoint.client(context.replays.guard.clone());
+    let explain = |error: ScanError| to_failure(&error, true, run, pipeline);
+    let may_have_run = !replay.is_automatic() && !replay.spec.dry_run;
+    if may_have_run
+        && is_marked_on_broker(replay, pipeline, &*ordinary).await.map_err(|error| explain(error.into()))?
+    {
+        return Err(PlanFailure::permanent(ReplayReason::AlreadyRun, HAS_RUN_BEFORE.to_owned()));
+    }
+    if replay.spec.to() == (ReplayTo::ParkingLot {}) && !pipeline.resolved_spec().has_parking_lot() {
+        let declared = context.queue_requests.request(pipeline, &pipeline.spec.parking_lot_name()).await;
+        declared.map_err(|error| {
+            failure(format!("the parking lot can't be declared: {}", error.why), error.can_pass)
+        })?;
+    }
+    if let Some(undone) = replay.spec.undone_replay() {
+        let excluded =
+            plan::find_excluded_originals(&*broker, &*ordinary, run, stop).await.map_err(explain)?;
+        if !broker.has_queue(&run.vhost, &run.from).await.map_err(|error| explain(error.into()))? {
+            let why = format!("no original of {undone} is left, because {:?} does not exist", run.from);
+            return Err(failure(why, false));
+        }
+        run.withheld = Arc::new(excluded);
+    }
+    Ok(broker)
+}
+
 /// Adds what earlier replays have done.
 async fn add_history(
     run: &mut RunSettings,
     replay: &DlqReplay,
     pipeline: &RetryPipeline,
+    history: &ReplayHistorySpec,
     context: &Context,
 ) -> Result<(), WriteError> {
     if replay.is_automatic() {
         run.withheld = recovery_inputs::withheld_messages(pipeline, context).await?;
         context.replays.recovery_memories.get(pipeline).apply_to(&mut run.recovery);
     } else if replay.spec.selected_names().next().is_some() {
-        run.moved_before = Arc::new(replay_history::moved_before(replay, context).await?);
+        run.moved_before = Arc::new(replay_history::moved_before(replay, history, context));
     }
     Ok(())
 }
@@ -182,7 +241,7 @@ async fn check_audit(context: &Context, words: BrokerWords) -> Option<Finding> {
     };
     let message = format!(
         "the audit stream accepts no records ({why}): repair it first, or {} wait (replayPolicy.audit: \
-         Required) or move without a durable record",
+         Required) or their records go to AuditRecordSets",
         words.messages
     );
     Some(Finding::warning(FindingCode::AuditStreamUnavailable, message))
@@ -212,8 +271,8 @@ fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
 }
 
 /// A pipeline that names a retry queue as its DLQ must not delete the messages that wait there.
-fn refuse_discard_of_retries(plan: &mut ReplayPlan, target: &ReplayTarget) {
-    if *target == ReplayTarget::Discard {
+fn refuse_discard_of_retries(plan: &mut ReplayPlan, operation: ReplayOperation) {
+    if operation == ReplayOperation::Discard {
         let remedy =
             "Correct deadLetter.name. To delete retries then, use redrive replay --broker --discard-retries";
         plan.refuse_for(FindingCode::RetryQueue, |why| format!("{why}. {remedy}"));
@@ -222,19 +281,20 @@ fn refuse_discard_of_retries(plan: &mut ReplayPlan, target: &ReplayTarget) {
 
 #[cfg(test)]
 mod tests {
+
     use rstest::rstest;
     use serde_json::{Value, json};
 
     use super::*;
 
     #[rstest]
-    #[case(ReplayTarget::Discard, Severity::Error)]
-    #[case(ReplayTarget::Queue("orders".to_owned()), Severity::Warning)]
-    fn retry_queue_forbids_only_a_discard(#[case] target: ReplayTarget, #[case] severity: Severity) {
+    #[case(ReplayOperation::Discard, Severity::Error)]
+    #[case(ReplayOperation::Replay, Severity::Warning)]
+    fn retry_queue_forbids_only_a_discard(#[case] operation: ReplayOperation, #[case] severity: Severity) {
         let plan = json!({"hash": "h", "made": "2026-11-29T22:00:00Z", "inSource": 1, "matching": 1, "routeCount": 0, "collidingIds": 0});
         let mut plan: ReplayPlan = serde_json::from_value(plan).unwrap();
         plan.add_findings([Finding::warning(FindingCode::RetryQueue, "")]);
-        refuse_discard_of_retries(&mut plan, &target);
+        refuse_discard_of_retries(&mut plan, operation);
         assert_eq!(plan.findings[0].severity, severity);
     }
 

@@ -71,6 +71,7 @@ pub(super) async fn beyond_grants(
         | ReplayTo::Origin {}
         | ReplayTo::Quarantine(_)
         | ReplayTo::ParkingLot {}
+        | ReplayTo::DeadLetter {}
         | ReplayTo::Discard {} => Vec::new(),
     };
     if let Some(stream) = pipeline.spec.broker.stream().filter(|_| object.spec.allow_fanout) {
@@ -142,6 +143,15 @@ fn why_unverifiable(policies: &Verifiability, created: Option<&Time>) -> Option<
     (!was_checked).then(|| older.to_owned())
 }
 
+/// The broker as the pipeline's own user reaches it, who may declare objects.
+pub(super) async fn own_broker(
+    pipeline: &RetryPipeline,
+    context: &Context,
+) -> Result<Arc<dyn Broker>, ResolveError> {
+    let mut own = pipeline.clone();
+    own.spec.replay_policy.iter_mut().for_each(|policy| policy.secret_ref = None);
+    broker(&own, context, false).await
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,6 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use redrive_resources::ReplayRecord;
 use redrive_resources::conditions::ReplayReason;
 use redrive_worker::plan::NewPlan;
 
@@ -43,14 +42,13 @@ pub(super) enum ReplayStep {
     ReplaceWorker(ReplayConditionUpdate),
     /// Writes the summary.
     End(ReplayConditionUpdate),
-    /// Writes the pipeline's record and the hash in the ConfigMap, stops the worker and removes the finalizer.
-    CleanUp {
-        record: Option<ReplayRecord>,
-        has_run: bool,
-    },
-    /// Writes the records of a rejected request, whose plan recovery needs until the deletion. Decides again after this
-    /// time, or on the next change.
-    KeepPlan(Option<ReplayRecord>, Option<Duration>),
+    /// Records the replay, stops the worker and removes the finalizer.
+    CleanUp,
+    /// Records a replay that an earlier version has finished, or that has ended without a worker, and marks it as run.
+    Remember,
+    /// Records a rejected request, whose plan recovery needs until the deletion. Decides again after this time, or on the
+    /// next change.
+    KeepPlan(Option<Duration>),
     Delete,
     /// Writes nothing. Decides again after this time, or on the next change.
     Idle(Option<Duration>),

@@ -33,9 +33,8 @@ pub(super) async fn save(
     let seen = object.status.is_some();
     patch_status(&context.client, object, seen, steps, seen).await?;
     let action = object.spec.operation().as_str();
-    if let Some(why) = conditions::new_audit_trouble(object, &next) {
-        let reason = ReplayReason::AuditStreamUnavailable.as_str();
-        context.events.publish(object, EventKind::Warning, reason, action, why).await;
+    if let Some(trouble) = conditions::new_audit_trouble(object, &next) {
+        context.events.publish(object, EventKind::Warning, &trouble.reason, action, &trouble.message).await;
     }
     if object.phase() != Some(update.reason) {
         let has_failed = update.phase == ReplayPhase::Ended && update.reason != ReplayReason::Completed;

@@ -404,7 +404,7 @@ impl Families {
             ("owner", owner),
         ]);
         let Some(status) = replay.reported_status() else { return };
-        let target = target_name(replay.spec.to().kind()).to_owned();
+        let target = replay.spec.to().kind().map_or("dead-letter", target_name).to_owned();
         self.add("redrive_replay_info", "A DlqReplay", labels.with([("target", target)]), 1.0);
         if replay.is_automatic() {
             self.add(

@@ -19,7 +19,6 @@ use kube::runtime::controller::Action;
 use redrive_resources::annotations::RELEASE;
 use redrive_resources::conditions::{PipelineReason, now};
 use redrive_resources::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
-use redrive_topology::model::ObjectKey;
 
 use super::super::Context;
 use super::super::api_server::WriteError;
@@ -47,16 +46,6 @@ pub(crate) async fn deleted(object: Arc<RetryPipeline>, context: &Context) {
     } else if object.metadata.deletion_timestamp.is_none() {
         clean_up_after_deletion(object, context).await;
     }
-}
-
-/// Whether the pipeline leaves queues for a successor, and has run no replay. In a conflict its successor may also take
-/// over from the other owner.
-pub(crate) fn leaves_unreplayed_queues(object: &RetryPipeline) -> bool {
-    let Some(status) = &object.status else { return false };
-    object.spec.deletion_policy() != DeletionPolicy::Delete
-        && status.replays.is_empty()
-        && status.conditions.iter().all(|one| one.reason != PipelineReason::Conflict.as_str())
-        && inventory::read(object).keys().any(|key| matches!(key, ObjectKey::Queue(_)))
 }
 
 /// Whether the next pass, which follows shortly, may delete queues.

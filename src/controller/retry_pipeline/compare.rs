@@ -104,8 +104,8 @@ pub(super) fn compare(
         applied: pipeline.applied.as_ref(),
     };
     let mut diff = diff(&context);
-    if pipeline.pipeline.is_originals_queue_requested {
-        diff.keep_only_originals_queue(&context);
+    if pipeline.pipeline.requested_queue.is_some() {
+        diff.keep_only_requested_queue(&context);
         let writes = !diff.change_list.steps.is_empty();
         let state = PipelineState {
             complete: false,

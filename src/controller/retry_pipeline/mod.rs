@@ -16,10 +16,10 @@ mod freshness;
 mod inventory;
 mod obstacle;
 mod open_drift;
-mod originals;
 mod own_objects;
 mod polled;
 mod prepared;
+mod queue_requests;
 mod removal;
 mod replaced_broker;
 mod report;
@@ -37,12 +37,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use changes::watch_pipelines;
-pub(crate) use cleanup::{deleted, leaves_unreplayed_queues};
+pub(crate) use cleanup::deleted;
 pub(crate) use connections::run as watch_connections;
 pub(crate) use freshness::{LastWritten, current};
 use kube::runtime::controller::Action;
 use kube::{Resource, ResourceExt};
-pub(crate) use originals::OriginalsRequests;
+pub(crate) use queue_requests::QueueRequests;
 use redrive_brokers::rabbitmq::Endpoint;
 use redrive_resources::RetryPipeline;
 use redrive_topology::changes::PipelineObjects;
@@ -187,7 +187,7 @@ async fn bring_up_to_date(
         return Ok(object);
     }
     let object = replaced_broker::forget_replaced_broker(object, context).await?;
-    Box::pin(originals::declare_if_requested(object, context)).await
+    Box::pin(queue_requests::declare_if_requested(object, context)).await
 }
 
 /// Declares the topology of a pipeline, or repairs it. `inventory` receives the objects that exist so far, even on
@@ -274,8 +274,7 @@ impl Reconciliation<'_> {
             Box::pin(self.record_lost_bindings(&change_list)).await?;
             Box::pin(self.record(intended)).await?;
             let known = PipelineObjects::of(&self.pipeline.pipeline, &inventory);
-            let previous =
-                Box::pin(takeover::record(&self.pipeline.object, &change_list, self.context)).await?;
+            let previous = takeover::previous_owner(&self.pipeline.object, &change_list);
             // The expected state does not reflect deletions.
             let deletes = change_list.deletes();
             self.context.reported.begin_repair(&self.pipeline.object, &self.drift);
@@ -333,7 +332,7 @@ impl Reconciliation<'_> {
                 own
             }),
             is_settled: self.pipeline.settled,
-            is_changed: pipeline.is_originals_queue_requested
+            is_changed: pipeline.requested_queue.is_some()
                 || object.status.as_ref().and_then(|status| status.observed_generation)
                     != object.metadata.generation,
             deletes: false,

@@ -49,17 +49,15 @@ impl PreparedPipeline {
         }
         let prepared =
             Self::with_source_type(self.object.clone(), &self.pipeline.identity.cluster, source_type).ok()?;
-        Some(if self.pipeline.is_originals_queue_requested {
-            prepared.for_originals_queue()
-        } else {
-            prepared
-        })
+        Some(prepared.for_requested_queue(self.pipeline.requested_queue.as_deref()))
     }
 
-    /// The pipeline for a comparison that declares only the queue of originals, even while an edit waits.
-    pub(super) fn for_originals_queue(mut self) -> Self {
+    /// The pipeline for a comparison that declares only this queue, even while an edit waits.
+    pub(super) fn for_requested_queue(mut self, queue: Option<&str>) -> Self {
         for pipeline in [&mut self.pipeline].into_iter().chain(&mut self.applied) {
-            pipeline.is_originals_queue_requested = true;
+            pipeline.requested_queue = queue.map(str::to_owned);
+            let is_parking_lot = queue == Some(&pipeline.names().parking_lot());
+            pipeline.spec.dead_letter.parking_lot |= is_parking_lot;
         }
         self
     }
@@ -71,8 +69,8 @@ impl PreparedPipeline {
     ) -> Result<Self, Vec<Problem>> {
         let source_arguments = source_arguments(&object, &object.spec.with_source_type(source_type).source);
         let check = |spec: &RetryPipelineSpec| {
-            let pipeline =
-                validate(identity(&object, cluster), spec.with_source_type(source_type).to_topology());
+            let spec = object.with_declared_parking_lot(spec.with_source_type(source_type));
+            let pipeline = validate(identity(&object, cluster), spec.to_topology());
             pipeline.map(|pipeline| Pipeline {
                 source_arguments: source_arguments.clone(),
                 pauses_retries: object.should_pause_retries(),

@@ -6,21 +6,14 @@
 use kube::ResourceExt;
 use redrive_resources::RetryPipeline;
 use redrive_resources::annotations::TAKE_OVER;
-use redrive_resources::conditions::{cut, now};
 use redrive_topology::change_list::{ChangeList, Step};
 use redrive_topology::ownership::owner_of;
 use redrive_topology::spec::Identity;
-use serde_json::json;
 use sha2::{Digest, Sha256};
 
-use super::obstacle::Obstacle;
 use super::uid;
 use crate::controller::Context;
 use crate::controller::events::EventKind;
-use crate::controller::patch_status::{patch_status, set};
-
-/// The longest UID that a status holds. Any user of the broker can write a marker with a longer one.
-const MAX_UID: usize = 64;
 
 /// The pipeline in the format of the annotation, which is also the ownership marker of its streams.
 pub(super) fn owner_name(object: &RetryPipeline, context: &Context) -> String {
@@ -56,27 +49,12 @@ fn parse_owner(owner: &str) -> Option<[String; 3]> {
     Some([cluster, namespace, name])
 }
 
-/// Records that the change list replaces the markers of another resource, before it is written, and returns that
-/// resource.
-pub(super) async fn record(
-    object: &RetryPipeline,
-    change_list: &ChangeList,
-    context: &Context,
-) -> Result<Option<Identity>, Obstacle> {
-    let previous = change_list.steps.iter().find_map(|planned| match &planned.step {
+/// The resource whose markers the change list replaces.
+pub(super) fn previous_owner(object: &RetryPipeline, change_list: &ChangeList) -> Option<Identity> {
+    change_list.steps.iter().find_map(|planned| match &planned.step {
         Step::Unmark(marker) => owner_of(marker).filter(|owner| owner.uid != uid(object)),
         _ => None,
-    });
-    let recorded = object.status.as_ref().and_then(|status| Some(status.taken_over.as_ref()?.0));
-    if let Some(previous) = &previous
-        && recorded < object.creation_timestamp().map(|time| time.0)
-    {
-        let steps =
-            vec![set("takenOver", &json!(now())), set("takenOverFrom", &json!(cut(&previous.uid, MAX_UID)))];
-        let written = patch_status(&context.client, object, object.status.is_some(), steps, true).await;
-        written.map_err(|error| Obstacle::Unrecorded(format!("the takeover can't be recorded: {error}")))?;
-    }
-    Ok(previous)
+    })
 }
 
 /// Publishes the event of a takeover.

@@ -29,7 +29,8 @@ use crate::controller::broker_events::Detection;
 use crate::controller::patch_status::{self, patch_status, set};
 
 /// Keys of the status that other tasks write, and that must not be overwritten.
-const OF_OTHERS: [&str; 7] = [
+const OF_OTHERS: [&str; 8] = [
+    "lastReplay",
     "replays",
     "earlierReplays",
     "earlierUnapproved",

@@ -169,9 +169,7 @@ mod tests {
 
     fn replayed(finished: &str) -> Value {
         let mut change = last("11:00:00");
-        change["status"]["replays"] = json!([{
-            "name": "r", "specHash": "h", "result": "Completed", "finished": format!("2026-01-01T{finished}Z"), "moved": 7,
-        }]);
+        change["status"]["lastReplay"] = json!(format!("2026-01-01T{finished}Z"));
         change
     }
 

@@ -27,7 +27,7 @@ pub(super) fn has_open_test_request(replay: &DlqReplay) -> bool {
     let requested = replay.annotations().get(TEST_NOW).and_then(|time| time.parse().ok());
     requested
         > replay.progress().and_then(|progress| {
-            Some(progress.last_checkpoint.as_ref()?.0 + jiff::SignedDuration::from_secs(1))
+            Some(progress.checkpoint().last_checkpoint.as_ref()?.0 + jiff::SignedDuration::from_secs(1))
         })
 }
 
@@ -137,7 +137,7 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
     }
     let policy = policy.resolved();
     let to = replay.spec.routed(&pipeline.spec).to();
-    if !policy.allowed_targets.contains(&to.kind()) {
+    if to.kind().is_some_and(|kind| !policy.allowed_targets.contains(&kind)) {
         return Some("the pipeline's replayPolicy.allowedTargets no longer lists its target".to_owned());
     }
     if pipeline.spec.why_unlisted_target(&to).is_some() {

@@ -26,7 +26,7 @@ pub(super) fn may_rest(is_on_hold: bool, progress: Option<&ReplayProgress>) -> b
 /// of earlier versions have no heartbeat, and owe only the answer to a cancellation.
 pub(crate) fn silence(replay: &DlqReplay, now: Timestamp) -> Duration {
     let Some(status) = &replay.status else { return Duration::ZERO };
-    let heartbeat = status.progress.as_ref().and_then(|progress| progress.heartbeat.as_ref());
+    let heartbeat = status.progress.as_ref().and_then(|progress| progress.checkpoint().heartbeat.as_ref());
     let has_just_changed = status.observed_generation != replay.metadata.generation;
     if may_rest(is_on_hold(replay), replay.progress())
         || has_just_changed
@@ -41,6 +41,7 @@ pub(crate) fn silence(replay: &DlqReplay, now: Timestamp) -> Duration {
 #[cfg(test)]
 mod tests {
     use redrive_resources::Time;
+    use redrive_resources::WorkerCheckpoint;
     use rstest::rstest;
     use serde_json::{Value, json};
 
@@ -67,7 +68,10 @@ mod tests {
         spec["justification"] = json!("the fix is deployed");
         let state = spec.as_object_mut().unwrap().remove("state").unwrap_or(json!("Running"));
         let progress = ReplayProgress {
-            heartbeat: heartbeat.map(|second| Time(at(second))),
+            checkpoint: Some(WorkerCheckpoint {
+                heartbeat: heartbeat.map(|second| Time(at(second))),
+                ..Default::default()
+            }),
             stage_fields: serde_json::from_value(json!({"state": state})).unwrap(),
             ..Default::default()
         };

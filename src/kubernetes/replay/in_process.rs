@@ -68,7 +68,8 @@ impl InProcessWorkers {
     pub(crate) fn state(&self, replay: &DlqReplay) -> WorkerState {
         let status = replay.status.as_ref();
         let kills = status.and_then(|status| status.operator_kills).unwrap_or(0);
-        let in_flight = status.and_then(|status| status.progress.as_ref()).map_or(0, |last| last.in_flight);
+        let in_flight =
+            status.and_then(|status| status.progress.as_ref()).map_or(0, |last| last.checkpoint().in_flight);
         let mut runs = self.lock();
         let is_closed = runs.closed;
         let Some(run) = runs.by_uid.get_mut(&replay.uid().unwrap_or_default()) else {

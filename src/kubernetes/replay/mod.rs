@@ -6,6 +6,7 @@ mod follow;
 pub(crate) mod heartbeat;
 pub(crate) mod in_process;
 pub(crate) mod job;
+mod progress_writer;
 mod store;
 mod worker;
 

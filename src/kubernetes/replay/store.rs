@@ -1,28 +1,27 @@
 //! A `DlqReplay` as the store of its worker: `status.progress`, and controls from its spec and its pipeline.
 
+use super::progress_writer::{ProgressWriteError, ProgressWriter};
+use crate::kubernetes::audit_records::RecordSetWriter;
+use jiff::Timestamp;
+use redrive_worker::audit::AuditRecord;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use tokio_util::sync::CancellationToken;
 
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt};
-use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
 use redrive_resources::conditions::now;
 use redrive_resources::{DlqReplay, ReplayProgress, RetryPipeline};
 use redrive_worker::store::{Directive, ReplayStore, StoreError};
-use serde_json::json;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
 use super::controls::{directive, ends_rollout, has_open_test_request, requests_test};
 use super::follow::follow;
 use super::heartbeat;
-use crate::kubernetes::refusal::describe;
-
-/// The field manager of a worker.
-const MANAGER: &str = "redrive-worker";
 
 /// The interval between checks whether a heartbeat is due.
 const HEARTBEAT_CHECK: Duration = Duration::from_secs(2);
@@ -37,9 +36,15 @@ pub(super) struct KubernetesStore {
     /// Locked during each write, so that a heartbeat never replaces newer progress.
     last_write: Mutex<LastWrite>,
     is_on_hold: Arc<AtomicBool>,
+    records: Mutex<RecordSetWriter>,
+    /// When a write has begun that has not succeeded since.
+    failing_since: parking_lot::Mutex<Option<Instant>>,
+    /// Cancelled once another worker has taken over, or the replay has ended without this one.
+    pub(super) replaced: CancellationToken,
 }
 
 struct LastWrite {
+    writer: ProgressWriter,
     progress: Option<ReplayProgress>,
     succeeded: Instant,
 }
@@ -51,10 +56,28 @@ impl KubernetesStore {
         pipeline: Option<Arc<RetryPipeline>>,
         has_stream: bool,
     ) -> Self {
+        // The sets of an earlier worker sort first.
+        let worker = format!("{:016x}", Timestamp::now().as_nanosecond() as u64);
+        let records = Mutex::new(RecordSetWriter::new(client.clone(), &replay, &worker));
+        let writer = ProgressWriter::new(
+            Api::namespaced(client.clone(), &replay.namespace().unwrap_or_default()),
+            &replay,
+            worker,
+        );
         let last_write =
-            Mutex::new(LastWrite { progress: replay.progress().cloned(), succeeded: Instant::now() });
+            Mutex::new(LastWrite { writer, progress: replay.progress().cloned(), succeeded: Instant::now() });
         let is_on_hold = Arc::new(AtomicBool::new(heartbeat::is_on_hold(&replay)));
-        Self { client, replay, pipeline, has_stream, last_write, is_on_hold }
+        Self {
+            client,
+            replay,
+            pipeline,
+            has_stream,
+            last_write,
+            is_on_hold,
+            records,
+            failing_since: Default::default(),
+            replaced: CancellationToken::new(),
+        }
     }
 
     /// Repeats the last progress whenever it has not changed for a while, until the future is dropped.
@@ -72,25 +95,41 @@ impl KubernetesStore {
         }
     }
 
+    /// Returns when this worker has been unable to report for so long that the operator replaces it.
+    pub(super) async fn wait_until_cut_off(&self) {
+        while self
+            .failing_since
+            .lock()
+            .is_none_or(|since| since.elapsed() < heartbeat::MAX_SILENCE - heartbeat::INTERVAL)
+        {
+            tokio::time::sleep(HEARTBEAT_CHECK).await;
+        }
+    }
+
+    /// Repeats the last write until it succeeds, or shows that this worker was replaced.
+    pub(super) async fn report_again(&self) {
+        while self.write(&mut *self.last_write.lock().await).await.is_err() && !self.replaced.is_cancelled() {
+            tokio::time::sleep(HEARTBEAT_CHECK).await;
+        }
+    }
+
     async fn write(&self, last: &mut LastWrite) -> Result<(), StoreError> {
         let Some(progress) = &mut last.progress else { return Ok(()) };
         let has_ended = progress.outcome.is_some();
-        progress.heartbeat = (!has_ended).then(now);
-        let name = self.replay.name_any();
-        let patch = Patch::Apply(json!({
-            "apiVersion": "redrive.dev/v1alpha1",
-            "kind": "DlqReplay",
-            // The UID keeps a recreated replay from getting this run's progress.
-            "metadata": {"name": name, "uid": self.replay.uid()},
-            "status": {"progress": progress},
-        }));
-        let params = PatchParams::apply(MANAGER).force();
-        let saved = self.api::<DlqReplay>().patch_status(&name, &params, &patch).await;
-        match saved {
+        progress.checkpoint_mut().heartbeat = (!has_ended).then(now);
+        self.failing_since.lock().get_or_insert_with(Instant::now);
+        match last.writer.write(progress).await {
+            Ok(()) => {}
             // After a deletion by force, nothing is left that could take the outcome.
-            Err(kube::Error::Api(status)) if status.is_not_found() && has_ended => {}
-            saved => drop(saved.map_err(|error| StoreError(describe(&error).into()))?),
+            Err(ProgressWriteError::Deleted) if has_ended => {}
+            Err(error) => {
+                if matches!(error, ProgressWriteError::Replaced) {
+                    self.replaced.cancel();
+                }
+                return Err(StoreError(error.into()));
+            }
         }
+        *self.failing_since.lock() = None;
         last.succeeded = Instant::now();
         Ok(())
     }
@@ -106,7 +145,17 @@ impl KubernetesStore {
 
 impl ReplayStore for KubernetesStore {
     fn saved_progress(&self) -> ReplayProgress {
-        ReplayProgress { heartbeat: None, ..self.replay.progress().cloned().unwrap_or_default() }
+        let mut progress = self.replay.progress().cloned().unwrap_or_default();
+        progress.checkpoint_mut().heartbeat = None;
+        progress.checkpoint_mut().worker = None;
+        progress
+    }
+
+    fn save_records<'a>(
+        &'a self,
+        records: &'a [AuditRecord],
+    ) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        async move { self.records.lock().await.append(records).await }.boxed()
     }
 
     fn save_progress<'a>(&'a self, progress: &'a ReplayProgress) -> BoxFuture<'a, Result<(), StoreError>> {

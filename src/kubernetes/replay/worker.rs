@@ -28,6 +28,9 @@ use crate::kubernetes::refusal::describe;
 const READ_ATTEMPTS: usize = 5;
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
+/// How long a worker that gives up may settle its messages, before it closes its connections.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(15);
+
 /// What a worker is started with.
 #[derive(Clone)]
 pub(crate) struct WorkerInput {
@@ -83,16 +86,38 @@ pub(crate) async fn work(
     let plan = input.plan(&replay, pipeline.as_deref());
     let store = Arc::new(KubernetesStore::new(input.client, replay, pipeline, input.stream.is_some()));
     let end = match (plan, store.first_directive()) {
-        (Ok((plan, trail)), _) => {
-            return tokio::select! {
-                end = redrive_worker::work(plan, store.clone(), trail, &stop) => Ok(end?),
-                never = store.send_heartbeats() => never,
-            };
-        }
+        (Ok((plan, trail)), _) => return Box::pin(work_while_in_charge(plan, trail, &store, &stop)).await,
         (Err(_), Directive::End(end)) => end,
         (Err(error), _) => RequestedEnd { reason: ReplayReason::Failed, why: error.to_string() },
     };
     Ok(redrive_worker::end_without_run(store, &end, &stop).await?)
+}
+
+/// A worker that was replaced, or that can't report, settles its messages and releases the queue. Otherwise its
+/// replacement could not take the lock.
+async fn work_while_in_charge(
+    plan: WorkerPlan,
+    trail: AuditTrail,
+    store: &Arc<KubernetesStore>,
+    stop: &CancellationToken,
+) -> Result<WorkerEnd, KubernetesWorkerError> {
+    let stop_run = stop.child_token();
+    let mut work = Box::pin(redrive_worker::work(plan, store.clone(), trail, &stop_run));
+    tokio::select! {
+        end = &mut work => return Ok(end?),
+        never = store.send_heartbeats() => return never,
+        () = store.replaced.cancelled() => {}
+        () = store.wait_until_cut_off() => {}
+    }
+    tracing::warn!("this worker was replaced or can't report, so it releases the queue");
+    stop_run.cancel();
+    drop(tokio::time::timeout(RELEASE_TIMEOUT, work).await);
+    stop.run_until_cancelled(store.report_again()).await;
+    Ok(if store.replaced.is_cancelled() || stop.is_cancelled() {
+        WorkerEnd::Interrupted
+    } else {
+        WorkerEnd::Disconnected
+    })
 }
 
 impl WorkerInput {
@@ -144,7 +169,7 @@ impl WorkerInput {
         let trail = AuditTrail::new(about, stream, required, self.print_records);
         let retry_queues = pipeline.retry_queues_of(&replay.spec);
         let plan = WorkerPlan {
-            broker: self.endpoint.client(self.guard.clone()),
+            broker: self.endpoint.client_for(&run, self.guard.clone()),
             run,
             messages: self.messages.clone().filter(|_| shown.has_stored_list()),
             shown,

@@ -76,10 +76,8 @@ async fn replay_runs_only_after_a_verified_approval_by_a_second_user() {
     world.until_messages(&[(DLQ, 2), (SOURCE, 6)]).await;
     // The policies admit the operator's own updates: the record, and then the removal of the finalizer.
     world.until_replay("after", "is let go", |replay| replay.metadata.finalizers.is_none()).await;
-    let pipeline = world.get("orders").await;
-    let records = pipeline.status.unwrap().replays;
-    let record = records.iter().find(|record| record.name == "after").expect("it is remembered");
-    assert!(record.approved && record.moved == 6, "{record:?}");
+    let record = world.until_remembered("after").await;
+    assert!(record.approved_by.is_some() && record.moved == Some(6), "{record:?}");
     drop(policies);
     people::dismiss_operator(&world).await;
     world.leave().await;

@@ -32,7 +32,7 @@ fn on_small_disk(command: &Command) -> Command {
 
 /// Counts the archives, then removes the test's files.
 fn count_archives(v: &Vhost) -> usize {
-    let names = fs::read_dir(directory(v)).unwrap().map(|entry| entry.unwrap().file_name());
+    let names = fs::read_dir(directory(v).join("redrive")).unwrap().map(|entry| entry.unwrap().file_name());
     let count = names.filter(|name| name.to_string_lossy().contains(".archive.")).count();
     fs::remove_dir_all(directory(v)).unwrap();
     count

@@ -220,7 +220,8 @@ async fn restore_after_an_interrupted_discard_of_identical_messages_adds_only_au
                 .unwrap();
         }
         v.wait_ready(DLQ, 5).await;
-        let discard = "replay --yes --to discard --audit-file audit --archive archive --batch 2 --pause 10m";
+        let discard =
+            "replay --yes --to discard --audit-file audit --archive d.archive.jsonl --batch 2 --pause 10m";
         let child = command(&v, discard).stdout(Stdio::piped()).spawn().unwrap();
         let audit = directory(&v).join("audit");
         eventually("a record", async || audit.metadata().is_ok_and(|file| file.len() > 0)).await;
@@ -230,7 +231,7 @@ async fn restore_after_an_interrupted_discard_of_identical_messages_adds_only_au
         let is_reduced = out.contains("only the deleted messages") && !out.contains("replay id");
         assert!(is_killed || ended.status.code() == Some(4) && is_reduced, "{out}");
         let recorded = fs::read_to_string(&audit).unwrap().lines().count();
-        assert_ends(&v, "restore archive", 0, &format!("{recorded} of {recorded} messages restored"));
+        assert_ends(&v, "restore d.archive.jsonl", 0, &format!("{recorded} of {recorded} messages restored"));
         eventually("the broker has requeued the rest", async || v.ready(DLQ).await >= 5).await;
         assert!(is_killed || empty(&v, DLQ).await == [0; 5]);
         assert_eq!(audited_ids(&v), [0].into());

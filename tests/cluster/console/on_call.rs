@@ -183,8 +183,9 @@ async fn assert_prompt_ends_with_default_guard(world: &World) {
     for replay in world.replays().list(&Default::default()).await.unwrap() {
         assert_eq!(replay.spec.guard.unwrap_or_default(), Default::default());
         let progress = replay.status.unwrap().progress.unwrap();
-        let outcome = progress.outcome.unwrap();
-        let waited = outcome.finished.0.duration_since(progress.last_checkpoint.unwrap().0);
+        let outcome = progress.outcome.clone().unwrap();
+        let waited =
+            outcome.finished.0.duration_since(progress.checkpoint().last_checkpoint.as_ref().unwrap().0);
         assert!(waited.unsigned_abs() <= MAX_FINAL_WAIT, "after {waited:#}: {}", outcome.message);
     }
 }

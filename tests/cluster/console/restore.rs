@@ -38,7 +38,7 @@ async fn upload_is_restored_once_and_only_with_write_rights() {
     let reading = Started::new(&mut without_cluster(&world)).await;
 
     browse("restore", &[&requester.word, &viewer.word, &writing.word, &reading.word, &world.vhost]).await;
-    world.until_messages(&[(DLQ, 6), ("copy", 3), ("small", 0)]).await;
+    world.until_messages(&[(DLQ, 3), ("copy", 3), ("small", 0)]).await;
     assert_eq!(Vec::from_iter(wire.drain("copy").await.into_iter().map(|message| message.data)), BODIES);
     world.leave().await;
 }
@@ -92,6 +92,6 @@ async fn lost_connection_shows_true_counts_and_the_advice_restores_the_rest() {
     run_on_broker(&world, "restore", &[&export, "--queue", "copy", "--from-line", &page.from_line]).await;
     let copies = wire.copies("copy").await;
     assert_eq!(copies.lost(MESSAGES), Vec::<usize>::new());
-    assert_eq!(copies.doubled(), arrived - page.restored);
+    assert_eq!(copies.doubled(), 0);
     world.leave().await;
 }

@@ -42,8 +42,10 @@ async fn commands_show_the_loss_and_restore_an_export() {
         );
         std::fs::write(&file, out).unwrap();
     }
-    let (code, _, err) = redrive(&format!("restore {} orders", file.path().display())).await;
-    assert_eq!((code, scene.nats.count(DLQ_STREAM).await), (0, 6), "{err}");
+    for (flag, count) in [("", 3), (" --allow-duplicates", 6)] {
+        let (code, _, err) = redrive(&format!("restore {} orders{flag}", file.path().display())).await;
+        assert_eq!((code, scene.nats.count(DLQ_STREAM).await), (0, count), "{err}");
+    }
     scene.world.leave().await;
 }
 

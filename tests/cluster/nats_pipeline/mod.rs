@@ -54,6 +54,7 @@ async fn tour_collects_across_a_restart_replays_with_approval_and_deletes_only_e
     scene.until_verdict("Ready", "False QueueNotEmpty").await;
     assert_eq!(scene.dead_letters().await, numbered("late", 1));
     nats.api(&format!("STREAM.PURGE.{DLQ_STREAM}"), json!({})).await;
+    nats.api("STREAM.PURGE.REDRIVE_ORIGINALS_ORDERS_billing", json!({})).await;
     world.until_gone("orders").await;
     assert_eq!(nats.stream_names().await, [STREAM]);
     assert_eq!(nats.stream_info(STREAM).await["config"], stream_config);

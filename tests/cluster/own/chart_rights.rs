@@ -22,7 +22,7 @@ const WORKER: &str = "redrive-replay-worker";
 
 /// Permissions that this test does not exercise, and why they are needed.
 const UNSEEN: &[(&str, &str)] = &[
-    ("/configmaps/redrive-finished-replays update", "from the second replay on"),
+    ("redrive.dev/auditrecordsets/* delete", "asked for when the records exceed their limit"),
     ("/pods/* list", "asked for where a worker doesn't start"),
     ("redrive.dev/dlqreplays/* create", RECOVERY),
     ("admissionregistration.k8s.io/validatingadmissionpolicies/pipeline-recovery.redrive.dev get", RECOVERY),

@@ -61,6 +61,7 @@ pub(super) async fn make_account(world: &World) {
     let rules = json!([
         {"apiGroups": ["redrive.dev"], "resources": ["dlqreplays", "retrypipelines"], "verbs": ["get", "watch"]},
         {"apiGroups": ["redrive.dev"], "resources": ["dlqreplays/status"], "verbs": ["patch"]},
+        {"apiGroups": ["redrive.dev"], "resources": ["auditrecordsets"], "verbs": ["create", "patch"]},
     ]);
     create::<Role>(world, json!({"metadata": name, "rules": rules})).await;
     let binding = json!({

@@ -7,6 +7,7 @@ mod choices;
 mod ledger;
 mod queues;
 mod steps;
+mod undos;
 
 use std::process::{Child, Command, Stdio};
 
@@ -46,6 +47,11 @@ impl Drop for OperatorChild {
     }
 }
 
+fn seed_and_steps(default_seed: u64) -> (u64, u64) {
+    let variable = |name, default| std::env::var(name).map_or(default, |value| value.parse().expect(name));
+    (variable("REDRIVE_SOAK_SEED", default_seed), variable("REDRIVE_SOAK_STEPS", 1))
+}
+
 /// This seed covers every kind of step early.
 #[rstest]
 #[case::on_4_3("43", 291_698)]
@@ -55,8 +61,7 @@ async fn interleaved_replays_move_only_planned_messages_and_report_true_counts(
     #[case] version: &str,
     #[case] seed: u64,
 ) {
-    let variable = |name, default| std::env::var(name).map_or(default, |value| value.parse().expect(name));
-    let (seed, steps) = (variable("REDRIVE_SOAK_SEED", seed), variable("REDRIVE_SOAK_STEPS", 1));
+    let (seed, steps) = seed_and_steps(seed);
     let world = World::on(version, "ledger").await;
     println!("{}: seed {seed} on broker {version}", world.namespace);
     let operator = OperatorChild::start(&world);

@@ -11,6 +11,7 @@ use crate::support::{eventually, kubectl, variable};
 
 pub(crate) const QUEUE: &str = "orders";
 pub(crate) const DLQ: &str = "orders-dlq";
+pub(crate) const ORIGINALS: &str = "orders-dlq-originals";
 pub(crate) const ROLE: &str = "orders-replay";
 pub(crate) const SECRET: &str = "aws";
 
@@ -83,6 +84,10 @@ impl SqsScene {
         ]);
         values.extend(further.iter().map(|(key, value)| (*key, (*value).to_owned())));
         self.world.write_named_secret(SECRET, &values).await;
+    }
+
+    pub(crate) async fn create_originals_queue(&self) {
+        self.sqs.create_queue(ORIGINALS, &[("MessageRetentionPeriod", "1209600")]).await;
     }
 
     /// Returns the ids of the dead letters.

@@ -4,6 +4,7 @@ use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use redrive::controller::{ReplaySettings, WorkerMode};
 use redrive_resources::DlqReplay;
+use redrive_resources::replay_history::{FinishedReplay, ReplayHistory};
 use redrive_testkit::full::long;
 use serde_json::{Value, json};
 
@@ -119,6 +120,17 @@ impl World {
                 text_of(replay, "Succeeded")
             );
             found == phase
+        })
+        .await
+    }
+
+    /// Waits until the history of `orders` has the end of a replay.
+    pub(crate) async fn until_remembered(&self, name: &str) -> FinishedReplay {
+        let histories: Api<ReplayHistory> = Api::namespaced(self.client.clone(), &self.namespace);
+        eventually(&format!("the history has {name}"), async || {
+            let replays = histories.get("orders").await.map_err(|error| error.to_string())?.spec.replays;
+            let found = replays.iter().rfind(|record| record.name == name && record.result.is_some());
+            found.cloned().ok_or_else(|| format!("{replays:?}"))
         })
         .await
     }

@@ -85,6 +85,7 @@ fn artifact_hub_annotations_list_every_kind_with_valid_examples() {
     let mut ours: BTreeSet<String> = crds::all().into_iter().map(|crd| crd.spec.names.kind).collect();
     assert_eq!(kinds(&listed("crds")), ours);
     // Users write no manifests of these kinds.
+    ours.remove("AuditRecordSet");
     ours.remove("CauseNoteSet");
     ours.remove("ReplayHistory");
     let examples = listed("crdsExamples");

@@ -136,7 +136,7 @@ fn aggregated_roles_grant_no_sensitive_rights() {
         };
         assert!(into.is_empty() || !rights.iter().any(counts), "{name}: {rights:?}");
         let writes_history = |right: &String| {
-            right.contains("/replayhistories/")
+            (right.contains("/replayhistories/") || right.contains("/auditrecordsets/"))
                 && ![" get", " list", " watch"].iter().any(|verb| right.ends_with(verb))
         };
         assert!(into.is_empty() || !rights.iter().any(writes_history), "{name}: {rights:?}");

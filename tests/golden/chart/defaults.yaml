@@ -33,6 +33,7 @@ rules:
     - redrive.dev
     resources:
     - replayhistories
+    - auditrecordsets
     verbs:
     - get
     - list
@@ -81,6 +82,7 @@ rules:
     - redrive.dev
     resources:
     - replayhistories
+    - auditrecordsets
     verbs:
     - get
     - list
@@ -156,6 +158,7 @@ rules:
     - redrive.dev
     resources:
     - replayhistories
+    - auditrecordsets
     verbs:
     - get
     - list
@@ -206,8 +209,18 @@ rules:
     - replayhistories
     verbs:
     - get
+    - list
     - create
     - update
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - auditrecordsets
+    verbs:
+    - list
+    - create
+    - patch
+    - delete
   - apiGroups:
     - ""
     resources:
@@ -328,6 +341,13 @@ rules:
     - dlqreplays/status
     verbs:
     - patch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - auditrecordsets
+    verbs:
+    - create
+    - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -366,6 +386,7 @@ rules:
     - redrive.dev
     resources:
     - replayhistories
+    - auditrecordsets
     verbs:
     - get
     - list
@@ -416,6 +437,7 @@ rules:
     - redrive.dev
     resources:
     - replayhistories
+    - auditrecordsets
     verbs:
     - get
     - list
@@ -480,6 +502,21 @@ subjects:
   - kind: ServiceAccount
     name: redrive-replay-worker
     namespace: redrive
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: auditrecordsets.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+  annotations:
+    helm.sh/resource-policy: keep
+# spec: that of the file
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

@@ -1,5 +1,6 @@
 //! The progress and the audit records of a replay, which outlast its workers.
 
+use redrive_worker::audit::AuditRecord;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -76,6 +77,14 @@ impl ReplayStore for WorkerStorage {
             self.step().await;
             Ok(())
         })
+    }
+
+    fn save_records<'a>(
+        &'a self,
+        records: &'a [AuditRecord],
+    ) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        let encoded = records.iter().map(|record| serde_json::to_vec(record).unwrap()).collect();
+        Box::pin(async move { Ok(self.append("", encoded).await.err().map(|error| error.to_string())) })
     }
 
     fn directives(&self) -> BoxStream<'static, Directive> {

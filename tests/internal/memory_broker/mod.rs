@@ -12,6 +12,9 @@ mod simulation;
 mod state;
 mod writer;
 
+use redrive_brokers::interface::{RunMarkPlace, RunMarks};
+use redrive_dead_letter::kept::OriginalsPlace;
+use redrive_replay::originals::OriginalsState;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -193,6 +196,42 @@ impl Broker for MemoryBroker {
         Box::pin(async move {
             Ok(Box::new(MemoryWriter { connection: self.connect()?, queue: queue.to_owned() })
                 as Box<dyn QueueWriter>)
+        })
+    }
+
+    fn check_originals<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+        place: &'a OriginalsPlace,
+        _: bool,
+    ) -> BoxFuture<'a, Result<OriginalsState, BrokerError>> {
+        Box::pin(async move {
+            self.connect()?.read(|state| {
+                Ok(match state.queues.get(&place.queue) {
+                    Some(queue) => {
+                        OriginalsState { unmeasured_headers: queue.depth(), ..OriginalsState::default() }
+                    }
+                    None => OriginalsState::with_problem(Some("does not exist")),
+                })
+            })
+        })
+    }
+
+    fn read_run_marks<'a>(&'a self, _: RunMarkPlace<'a>) -> BoxFuture<'a, Result<RunMarks, BrokerError>> {
+        Box::pin(async move { self.connect()?.read(|state| Ok(state.run_marks.clone())) })
+    }
+
+    fn write_run_marks<'a>(
+        &'a self,
+        _: RunMarkPlace<'a>,
+        marks: &'a RunMarks,
+    ) -> BoxFuture<'a, Result<(), BrokerError>> {
+        Box::pin(async move {
+            self.connect()?.change(|state| {
+                state.run_marks = marks.clone();
+                Ok(())
+            })
         })
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -239,19 +238,11 @@ impl SessionState {
         pending: Arc<PendingPublish>,
         output: &SessionOutput,
     ) -> Result<(), SessionEnded> {
-        let publish = |one: &PendingPublish| {
-            self.connection.change(|state| Ok(state.publish(one.message.clone()))).map_err(|_| SessionEnded)
-        };
-        let mut is_kept = true;
-        if let Some(original) = pending.unkept_original() {
-            is_kept = publish(original)?;
-            original.is_kept.store(is_kept, Ordering::Relaxed);
-        }
-        let answer = match is_kept && publish(&pending)? {
-            true => Published::Confirmed(tag),
-            false if !is_kept || pending.is_original => Published::Refused(tag, pending),
-            false => Published::Unroutable(tag),
-        };
+        let is_routed = self
+            .connection
+            .change(|state| Ok(state.publish(pending.message.clone())))
+            .map_err(|_| SessionEnded)?;
+        let answer = if is_routed { Published::Confirmed(tag) } else { Published::Unroutable(tag) };
         sleep(CONFIRM_DELAY).await;
         if !self.connection.is_open() {
             return Err(SessionEnded);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_brokers::interface::{BrokerError, ClientActivity};
+use redrive_brokers::interface::{BrokerError, ClientActivity, RunMarks};
 use redrive_dead_letter::kafka::record::{NewRecord, Record};
 use redrive_dead_letter::message::{Message, Outgoing};
 use redrive_replay::exits::TargetPermit;
@@ -29,6 +29,7 @@ pub(super) struct BrokerState {
     pub(super) connections: BTreeSet<ConnectionId>,
     pub(super) is_down: bool,
     pub(super) hides_counts: bool,
+    pub(super) run_marks: RunMarks,
     /// The last id of a connection or a message.
     last_id: u64,
 }

@@ -1,8 +1,12 @@
 //! A worker compares the pipeline with the facts of its plan, and ignores the texts of the findings.
 
+use redrive_dead_letter::kept::OriginalsPlace;
+use redrive_dead_letter::words::BrokerWords;
+use redrive_topology::finding::Finding;
+use redrive_topology::finding_code::FindingCode;
+use redrive_worker::plan::describe_kept_originals;
 use std::time::Duration;
 
-use redrive_dead_letter::edit::MessageEdit;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_resources::ReplayPlan;
 use redrive_resources::conditions::ReplayReason;
@@ -14,22 +18,28 @@ use crate::internal_tests::harness::{BrokerFixture, DLQ, MemoryFixture, TestRepl
 
 /// `originals` are a queue and its retention in seconds.
 async fn plan(fixture: &MemoryFixture, originals: Option<(&str, u64)>) -> TestReplay {
-    let edit = originals.map(|(queue, seconds)| MessageEdit {
-        originals_queue: Some(queue.to_owned()),
+    let originals = originals.map(|(queue, seconds)| OriginalsPlace {
+        queue: queue.to_owned(),
         retention: Some(Duration::from_secs(seconds)),
-        ..MessageEdit::default()
+        max_bytes: None,
     });
     let run = TestReplay::to_settings(&*fixture.client(), fixture, &json!({}));
-    TestReplay::plan_run(fixture.client(), RunSettings { edit, ..run }).await.unwrap()
+    TestReplay::plan_run(fixture.client(), RunSettings { originals, ..run }).await.unwrap()
 }
 
 fn reword_findings(plan: &mut ReplayPlan) {
     plan.findings.iter_mut().for_each(|finding| finding.message = "reworded".to_owned());
 }
 
-/// As an older CRD does.
+/// As an older CRD does. The operator's finding remains.
 fn prune_facts(plan: &mut ReplayPlan) {
-    plan.stored_facts = None;
+    let kept = plan
+        .stored_facts
+        .take()
+        .unwrap()
+        .originals
+        .map(|kept| describe_kept_originals(&kept, BrokerWords::COMMON));
+    plan.findings.extend(kept.map(|message| Finding::info(FindingCode::OriginalsKept, message).into()));
 }
 
 #[rstest]

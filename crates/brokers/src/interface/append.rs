@@ -86,6 +86,7 @@ pub trait QueueRoom: Send + Sync {
 }
 
 /// A message whose properties have passed [`QueueWriter::check`].
+#[derive(Debug)]
 pub struct AppendedMessage {
     pub origin: MessageOrigin,
     pub properties: Properties,

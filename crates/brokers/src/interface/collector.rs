@@ -132,6 +132,8 @@ pub struct StreamDeletionMode {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamDeletion {
+    /// The stream of originals has copies that have not expired.
+    HasOriginals { stream: String, messages: u64 },
     /// The names of the streams; empty if there were none.
     Deleted(Vec<String>),
     /// All streams are kept.

@@ -1,5 +1,6 @@
 //! The list of replayed and discarded messages, on a broker that can't delete single messages.
 
+use redrive_dead_letter::kept::KeptFor;
 use std::path::PathBuf;
 
 use jiff::Timestamp;
@@ -24,11 +25,14 @@ pub enum ReopenOutcome {
     NeedsCopy,
 }
 
-/// The ledger's entry about a restore of one message.
-pub struct RecordedReopening {
+/// The ledger's entry about a move or a restore of one message.
+pub struct LoggedEvent {
     pub id: String,
     pub time: Timestamp,
-    pub by: String,
+    /// As `namespace/name`. `None` for a restore.
+    pub replay: Option<String>,
+    /// A restore has the operation `Undo`, and no justification.
+    pub kept_for: KeptFor,
 }
 
 /// The ledger of one queue, as one user finds it.

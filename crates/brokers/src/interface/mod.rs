@@ -19,6 +19,7 @@ mod plan_check;
 mod queue;
 mod record_logs;
 mod record_stream;
+mod run_marks;
 mod scan;
 mod scan_error;
 mod session;
@@ -26,6 +27,8 @@ mod storage;
 mod topics;
 mod transfer;
 
+use redrive_dead_letter::kept::OriginalsPlace;
+use redrive_replay::originals::OriginalsState;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +55,7 @@ pub(crate) use self::collector::{CollectorReport, StreamReservation};
 pub use self::error::{BrokerError, ErrorSource, RefusedLogin, ReplyCode};
 pub use self::leased_queues::LeasedQueues;
 #[cfg(feature = "kafka")]
-pub(crate) use self::ledger::RecordedReopening;
+pub(crate) use self::ledger::LoggedEvent;
 pub use self::ledger::{LedgerState, LoggedMessage, ReopenOutcome};
 pub use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
 pub(crate) use self::queue::PeekedMessages;
@@ -62,6 +65,7 @@ pub use self::queue::{
 };
 pub use self::record_logs::{RecordLogs, RecordVisitor};
 pub use self::record_stream::{ALL_KEYS, RecordStream, RecordStreamError};
+pub use self::run_marks::{RunMarkPlace, RunMarks};
 pub use self::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink};
 pub use self::scan_error::ScanError;
 pub use self::session::{
@@ -71,6 +75,8 @@ pub use self::session::{
 pub use self::storage::BrokerStorage;
 pub use self::topics::DeadLetterTopics;
 pub use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
+
+pub(crate) const ORIGINALS_CONNECTION: &str = "redrive originals";
 
 /// One broker, as one user reaches it. It connects when a method needs that.
 ///
@@ -213,6 +219,35 @@ pub trait Broker: QueueObserver {
         queue: &'a str,
         purpose: &'a str,
     ) -> BoxFuture<'a, Result<Box<dyn QueueWriter>, BrokerError>>;
+
+    /// Checks that this user can keep originals of the dead letters of `dlq` in a queue, and measures it. With `declares`,
+    /// it first declares what Redrive's own place lacks, except objects of a pipeline's topology.
+    fn check_originals<'a>(
+        &'a self,
+        vhost: &'a str,
+        dlq: &'a str,
+        place: &'a OriginalsPlace,
+        declares: bool,
+    ) -> BoxFuture<'a, Result<OriginalsState, BrokerError>>;
+
+    /// As [`Self::open_writer`], for a place that has passed [`Self::check_originals`].
+    fn open_originals<'a>(
+        &'a self,
+        vhost: &'a str,
+        place: &'a OriginalsPlace,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueWriter>, BrokerError>> {
+        self.open_writer(vhost, &place.queue, ORIGINALS_CONNECTION)
+    }
+
+    /// The finished replays that the broker remembers for a pipeline.
+    fn read_run_marks<'a>(&'a self, place: RunMarkPlace<'a>) -> BoxFuture<'a, Result<RunMarks, BrokerError>>;
+
+    /// Replaces them.
+    fn write_run_marks<'a>(
+        &'a self,
+        place: RunMarkPlace<'a>,
+        marks: &'a RunMarks,
+    ) -> BoxFuture<'a, Result<(), BrokerError>>;
 
     /// As [`Self::open`], for a writer that must keep readers out and does not read.
     fn lock<'a>(

@@ -49,8 +49,8 @@ pub struct PlanFindings {
     pub hashed: Vec<Finding>,
     /// The exits that these findings report. `None` if a run compares no routes with its plan.
     pub exits: Option<Vec<TargetExit>>,
-    /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
-    pub originals_problem: Option<&'static str>,
+    /// Whether a moved message may be lost unless its original is kept.
+    pub may_lose_messages: bool,
     /// Why messages can't keep their routing key. It can pass, so the hash leaves it out.
     pub routing_key_problem: Option<String>,
 }

@@ -4,7 +4,6 @@
 //! messages, and numbers its deliveries from 1. A broker without channels emulates them by counting.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -118,19 +117,6 @@ impl CountedQueue {
 pub struct PendingPublish {
     pub message: Outgoing,
     pub replay_id: String,
-    /// The copy for the queue of originals, which must be confirmed first.
-    pub original: Option<Arc<PendingPublish>>,
-    /// Whether this is such a copy. A discard publishes nothing else.
-    pub is_original: bool,
-    /// Set on a confirmed original, so that another attempt does not duplicate it.
-    pub is_kept: AtomicBool,
-}
-
-impl PendingPublish {
-    /// The original, unless an earlier attempt has stored it.
-    pub fn unkept_original(&self) -> Option<&Arc<Self>> {
-        self.original.as_ref().filter(|original| !original.is_kept.load(Ordering::Relaxed))
-    }
 }
 
 /// The broker's answer to a publish.

@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
-use super::ledger::{LedgerState, LoggedMessage, RecordedReopening, ReopenOutcome};
+use super::ledger::{LedgerState, LoggedEvent, LoggedMessage, ReopenOutcome};
 
 pub trait DeadLetterTopics: Send + Sync {
     /// Reads the state of a queue's ledger, and writes nothing.
@@ -27,12 +27,12 @@ pub trait DeadLetterTopics: Send + Sync {
         by: &'a str,
     ) -> BoxFuture<'a, Result<Vec<ReopenOutcome>, BrokerError>>;
 
-    /// The ledger's entries about restores of the messages with these ids.
-    fn reopenings<'a>(
+    /// The ledger's entries about moves and restores of the messages with these ids.
+    fn logged_events<'a>(
         &'a self,
         queue: &'a str,
         ids: &'a [String],
-    ) -> BoxFuture<'a, Result<Vec<RecordedReopening>, BrokerError>>;
+    ) -> BoxFuture<'a, Result<Vec<LoggedEvent>, BrokerError>>;
 
     /// The settings of a dead-letter topic that can lose records.
     fn check_dead_letters<'a>(

@@ -19,7 +19,7 @@ use super::session::{SessionOutput, TransferSession};
 pub trait Transfer: TargetCheck {
     fn facts(&self) -> &TransferFacts;
 
-    /// `None` for a discard that keeps no originals.
+    /// `None` for a discard.
     fn exits(&self) -> Option<&dyn ExitWatch>;
 
     /// How long a message that fails on every attempt takes to be a dead letter again, if the target's settings say so.
@@ -66,8 +66,6 @@ pub struct TransferFacts {
     pub full_queue: Option<FullQueueRisk>,
     /// Whether duplicates can push out only their own originals, if the run skips no message.
     pub is_safe_from_head: bool,
-    /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
-    pub originals_problem: Option<&'static str>,
     /// The queues that the target reaches now.
     pub routes: Vec<String>,
     /// The subject with which the consumer would get the messages now. `None` on a broker without subjects.

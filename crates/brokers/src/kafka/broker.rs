@@ -1,5 +1,11 @@
 //! Kafka behind the interface of brokers. It has one vhost, whose name is ignored.
 
+use super::target_watch::KafkaTargetReader;
+use crate::interface::{RunMarkPlace, RunMarks};
+use crate::polled_target::TargetReader;
+use redrive_dead_letter::kept::OriginalsPlace;
+use redrive_replay::kafka::topic::originals_problem;
+use redrive_replay::originals::OriginalsState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,8 +36,8 @@ use super::writer::{TopicWriter, open_room};
 use crate::address_guard::AddressGuard;
 use crate::interface::{
     Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DeadLetterTopics,
-    DiscoveredQueue, EarlierDepth, LedgerState, ListedQueue, LoggedMessage, OpenOptions, QueueLock,
-    QueueObserver, QueueWriter, RecordedReopening, ReopenOutcome, ScanError, Transfer, unless_missing,
+    DiscoveredQueue, EarlierDepth, LedgerState, ListedQueue, LoggedEvent, LoggedMessage, OpenOptions,
+    QueueLock, QueueObserver, QueueWriter, ReopenOutcome, ScanError, Transfer, unless_missing,
 };
 use crate::unneeded_lock::without_lock;
 
@@ -223,6 +229,31 @@ impl Broker for Kafka {
         })
     }
 
+    fn check_originals<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+        place: &'a OriginalsPlace,
+        _: bool,
+    ) -> BoxFuture<'a, Result<OriginalsState, BrokerError>> {
+        Box::pin(async move {
+            let topic = KafkaTargetReader(self.cluster.clone()).look_up(&place.queue).await?;
+            Ok(OriginalsState::with_problem(originals_problem(&topic)))
+        })
+    }
+
+    fn read_run_marks<'a>(&'a self, place: RunMarkPlace<'a>) -> BoxFuture<'a, Result<RunMarks, BrokerError>> {
+        Box::pin(async move { self.cluster.dead_letter_topic(place.dlq).read_run_marks().await })
+    }
+
+    fn write_run_marks<'a>(
+        &'a self,
+        place: RunMarkPlace<'a>,
+        marks: &'a RunMarks,
+    ) -> BoxFuture<'a, Result<(), BrokerError>> {
+        Box::pin(async move { self.cluster.dead_letter_topic(place.dlq).write_run_marks(marks).await })
+    }
+
     fn open_writer<'a>(
         &'a self,
         _: &'a str,
@@ -276,12 +307,12 @@ impl DeadLetterTopics for Kafka {
         Box::pin(async move { Ok(self.dead_letter_topic(topic).reopen(records, by).await?) })
     }
 
-    fn reopenings<'a>(
+    fn logged_events<'a>(
         &'a self,
         topic: &'a str,
         ids: &'a [String],
-    ) -> BoxFuture<'a, Result<Vec<RecordedReopening>, BrokerError>> {
-        Box::pin(async move { Ok(self.dead_letter_topic(topic).reopenings(ids).await?) })
+    ) -> BoxFuture<'a, Result<Vec<LoggedEvent>, BrokerError>> {
+        Box::pin(async move { Ok(self.dead_letter_topic(topic).logged_events(ids).await?) })
     }
 
     fn check_dead_letters<'a>(

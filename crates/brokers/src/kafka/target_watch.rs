@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use redrive_dead_letter::message::Outgoing;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::exits::{ExitQuery, TargetExit, TargetUse};
-use redrive_replay::kafka::topic::{TopicLookup, list_topic_exits, originals_problem};
+use redrive_replay::kafka::topic::{TopicLookup, list_topic_exits};
 
 use super::cluster_view::ClusterView;
 use super::retry_topics::list_retry_topics;
@@ -15,7 +15,7 @@ use crate::polled_target::{PolledWatch, TargetReader};
 
 pub(super) type TopicWatch = PolledWatch<KafkaTargetReader>;
 
-pub(super) struct KafkaTargetReader(Arc<ClusterView>);
+pub(super) struct KafkaTargetReader(pub(super) Arc<ClusterView>);
 
 impl TopicWatch {
     pub(super) async fn open(cluster: Arc<ClusterView>, query: ExitQuery) -> Result<Self, BrokerError> {
@@ -57,10 +57,6 @@ impl TargetReader for KafkaTargetReader {
     fn was_deleted(before: &TopicLookup, now: &TopicLookup) -> bool {
         let Some(before) = before.found() else { return false };
         *now == TopicLookup::Missing || now.found().is_some_and(|now| now.id != before.id)
-    }
-
-    fn storage_problem(topic: &TopicLookup, _: &ExitQuery) -> Option<&'static str> {
-        originals_problem(topic)
     }
 
     fn add(&self, message: &Outgoing) -> bool {

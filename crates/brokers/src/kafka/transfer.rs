@@ -1,5 +1,7 @@
 //! The checks right before and during a run, and its sessions.
 
+use super::ledger::LedgerMove;
+use redrive_dead_letter::kept::KeptFor;
 use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
@@ -32,6 +34,7 @@ pub(super) struct KafkaTransfer {
     cluster: Arc<ClusterView>,
     facts: TransferFacts,
     replay: String,
+    kept_for: KeptFor,
     from: String,
     end_offsets: Option<EndOffsets>,
     scope: Option<LogScope>,
@@ -70,7 +73,10 @@ impl KafkaTransfer {
         }
         let watch = check.watch.map(Arc::new);
         let target = settings.target.only_queue(&facts.routes).zip(watch.clone());
+        let mut kept_for = settings.kept_for.clone();
+        kept_for.requested_by.get_or_insert_with(|| cluster.client.endpoint().user().to_string());
         Ok(Self {
+            kept_for,
             consumers: target.map(|(topic, watch)| follow_target(&cluster, settings, topic, watch)),
             cluster,
             replay: settings.rewriting.request.clone(),
@@ -182,7 +188,11 @@ impl Transfer for KafkaTransfer {
 
     fn connect(&self, output: SessionOutput) -> BoxFuture<'_, Result<Arc<dyn TransferSession>, BrokerError>> {
         let setup = SessionSetup {
-            replay: self.replay.clone(),
+            by: LedgerMove {
+                time: jiff::Timestamp::now(),
+                replay: self.replay.clone(),
+                kept_for: self.kept_for.clone(),
+            },
             topic: self.cluster.dead_letter_topic(&self.from),
             context: Arc::new(OtherTopics(self.cluster.clone())),
             placement: Arc::new(RecordedPartitions::new(self.cluster.client.clone())),

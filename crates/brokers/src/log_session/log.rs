@@ -82,7 +82,7 @@ pub(crate) trait DeadLetterLog: Send + Sync + 'static {
     /// Precedes each batch of publishes.
     fn read_target(&self) -> BoxFuture<'_, Result<Self::Target, BrokerError>>;
 
-    /// Sends a message after those of earlier calls, and ignores its original.
+    /// Sends a message after those of earlier calls.
     fn start_publish<'a>(
         &'a self,
         target: &'a Self::Target,

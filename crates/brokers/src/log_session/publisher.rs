@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use futures::future::ready;
 use redrive_replay::engine::Tag;
 use tokio::sync::mpsc;
 
@@ -34,25 +33,11 @@ pub(super) async fn publish_all(
     tokio::try_join!(send, report_answers(unanswered, output)).map(drop)
 }
 
-/// A message is sent only after its original is stored.
 async fn send_batch(log: &impl DeadLetterLog, batch: Vec<QueuedPublish>) -> Result<SentBatch, BrokerError> {
     let target = log.read_target().await?;
-    let mut originals = Vec::new();
-    for (tag, pending) in &batch {
-        originals.push(match &pending.original {
-            Some(original) => log.start_publish(&target, *tag, original.clone()).await?,
-            None => Box::pin(ready(Ok(LogAnswer::Stored))),
-        });
-    }
     let mut sent = SentBatch::new();
-    for ((tag, pending), original) in batch.into_iter().zip(originals) {
-        let answer: PendingAnswer = match original.await {
-            Ok(LogAnswer::Stored) => log.start_publish(&target, tag, pending).await?,
-            #[cfg(feature = "nats")]
-            Ok(LogAnswer::Deferred(_)) => Box::pin(ready(Ok(LogAnswer::Deferred(pending)))),
-            failure => Box::pin(ready(failure)),
-        };
-        sent.push((tag, answer));
+    for (tag, pending) in batch {
+        sent.push((tag, log.start_publish(&target, tag, pending).await?));
     }
     Ok(sent)
 }

@@ -1,5 +1,8 @@
 //! NATS behind the interface of brokers. It has one vhost, whose name is ignored.
 
+use crate::interface::{RunMarkPlace, RunMarks};
+use redrive_dead_letter::kept::OriginalsPlace;
+use redrive_replay::originals::OriginalsState;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -22,6 +25,9 @@ use crate::interface::{
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
 };
 use crate::unneeded_lock::without_lock;
+
+/// In the metadata of a dead-letter stream.
+const RUN_MARKS_KEY: &str = "redrive.dev/finished-replays";
 
 pub struct Nats {
     client: NatsClient,
@@ -116,6 +122,46 @@ impl Broker for Nats {
     ) -> BoxFuture<'a, Result<Arc<dyn Transfer>, ScanError>> {
         Box::pin(async move {
             Ok(Arc::new(NatsTransfer::prepare(self.client.clone(), settings).await?) as Arc<dyn Transfer>)
+        })
+    }
+
+    fn check_originals<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+        place: &'a OriginalsPlace,
+        declares: bool,
+    ) -> BoxFuture<'a, Result<OriginalsState, BrokerError>> {
+        Box::pin(async move {
+            super::originals::check(
+                DeadLetterStream::of_queue(&self.collector, &place.queue)?,
+                place,
+                declares,
+            )
+            .await
+        })
+    }
+
+    fn read_run_marks<'a>(&'a self, place: RunMarkPlace<'a>) -> BoxFuture<'a, Result<RunMarks, BrokerError>> {
+        Box::pin(async move {
+            let config = DeadLetterStream::of_queue(&self.collector, place.dlq)?.describe().await?.config;
+            Ok(config
+                .metadata
+                .get(RUN_MARKS_KEY)
+                .into_iter()
+                .fold(RunMarks::default(), |marks, text| marks.with_text(text)))
+        })
+    }
+
+    fn write_run_marks<'a>(
+        &'a self,
+        place: RunMarkPlace<'a>,
+        marks: &'a RunMarks,
+    ) -> BoxFuture<'a, Result<(), BrokerError>> {
+        Box::pin(async move {
+            let mut config = DeadLetterStream::of_queue(&self.collector, place.dlq)?.describe().await?.config;
+            config.metadata.insert(RUN_MARKS_KEY.to_owned(), marks.to_text());
+            Ok(self.client.update_stream(&config.name, &config).await.map(drop)?)
         })
     }
 

@@ -1,6 +1,7 @@
 //! The stream with the dead letters of one consumer, or an application's own stream of dead letters.
 
 use redrive_dead_letter::message::Message;
+use redrive_dead_letter::nats::format::ORIGINALS_QUEUE_SUFFIX;
 use redrive_dead_letter::nats::format::desired::OWNER_KEY;
 use redrive_dead_letter::nats::format::{ConsumerName, StoredMessage, StreamInfo, check_name};
 use redrive_replay::inspection::coverage::CoverageGap;
@@ -19,6 +20,8 @@ pub(super) struct DeadLetterStream {
     /// `None` for an application's own stream.
     pub(super) consumer: Option<ConsumerName>,
     pub(super) name: String,
+    /// Whether it is the stream with the kept originals of that consumer's dead letters.
+    pub(super) has_originals: bool,
     collector: NatsCollector,
 }
 
@@ -30,15 +33,19 @@ pub(super) struct CollectedStream {
 
 impl DeadLetterStream {
     pub(super) fn of_queue(collector: &NatsCollector, queue: &str) -> Result<Self, BrokerError> {
+        let dlq = queue.strip_suffix(ORIGINALS_QUEUE_SUFFIX).filter(|dlq| dlq.contains('/'));
+        let to_name =
+            if dlq.is_some() { ConsumerName::originals_stream } else { ConsumerName::dead_letter_stream };
         let parsed = if queue.contains('/') {
-            ConsumerName::from_queue(queue).map(Some)
+            ConsumerName::from_queue(dlq.unwrap_or(queue)).map(Some)
         } else {
             check_name(queue).map(|()| None)
         };
         let consumer = parsed.map_err(|why| missing_queue(queue, &why.to_string()))?;
         Ok(Self {
             client: collector.client.clone(),
-            name: consumer.as_ref().map_or_else(|| queue.to_owned(), ConsumerName::dead_letter_stream),
+            name: consumer.as_ref().map_or_else(|| queue.to_owned(), to_name),
+            has_originals: dlq.is_some(),
             consumer,
             collector: collector.clone(),
         })
@@ -46,11 +53,16 @@ impl DeadLetterStream {
 
     /// Its name in the interface of the brokers.
     pub(super) fn queue(&self) -> String {
-        self.consumer.as_ref().map_or_else(|| self.name.clone(), ConsumerName::queue)
+        let suffix = if self.has_originals { ORIGINALS_QUEUE_SUFFIX } else { "" };
+        self.consumer.as_ref().map_or_else(|| self.name.clone(), ConsumerName::queue) + suffix
     }
 
     pub(super) fn to_message(&self, stored: StoredMessage) -> Message {
         match &self.consumer {
+            Some(consumer) if self.has_originals => {
+                StoredMessage { subject: consumer.to_dead_letter_subject(&stored.subject), ..stored }
+                    .into_message(consumer)
+            }
             Some(consumer) => stored.into_message(consumer),
             None => stored.into_application_message(),
         }
@@ -67,6 +79,7 @@ impl DeadLetterStream {
 
     pub(super) async fn describe(&self) -> Result<StreamInfo, BrokerError> {
         let why = match self.consumer {
+            Some(_) if self.has_originals => "no replay has kept an original yet",
             Some(_) => "no pipeline has declared it: apply a RetryPipeline for this consumer",
             None => "no application has a stream of this name",
         };
@@ -75,7 +88,7 @@ impl DeadLetterStream {
 
     /// Returns whether all failures that were reported before the call are collected.
     pub(super) async fn collect(&self) -> Result<bool, BrokerError> {
-        if self.consumer.is_none() {
+        if self.consumer.is_none() || self.has_originals {
             return Ok(true);
         }
         let obstacle = self.collector.collect(&self.queue()).await;
@@ -108,6 +121,12 @@ impl DeadLetterStream {
         let target = ConsumerName::from_work_queue(name).ok()?;
         (self.consumer.as_ref().is_none_or(|own| *own == target) && target.stream() != self.name)
             .then_some(target)
+    }
+
+    /// The dead-letter stream to which an undo returns the originals of this stream.
+    pub(super) fn undo_target(&self) -> Option<Self> {
+        let name = self.consumer.as_ref().filter(|_| self.has_originals)?.dead_letter_stream();
+        Some(Self { name, has_originals: false, ..self.clone() })
     }
 
     pub(super) fn routes(&self) -> QueueRoutes {

@@ -12,6 +12,7 @@ mod credentials;
 mod dead_letters;
 mod discovery;
 pub mod endpoint;
+mod originals;
 mod plan_check;
 mod position;
 mod queue;

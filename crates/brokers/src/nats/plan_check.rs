@@ -35,6 +35,11 @@ impl NatsPlanCheck {
             consumers.retain(|consumer| consumer.name != claim::CONSUMER);
             check.general.extend(check_application_stream(&info, &consumers));
         }
+        if let Some(dlq) = origin.undo_target() {
+            // That stream refuses messages when it is full, so it has no exits.
+            check.facts.routes.push(dlq.queue());
+            return Ok(check);
+        }
         let Some(query) = settings.exit_query() else { return Ok(check) };
         let Some(name) = origin.target_of(settings).filter(|_| query.limit_queue.is_none()) else {
             let to = settings.names.full_name(NamedSetting::TO);

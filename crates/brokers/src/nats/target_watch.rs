@@ -264,10 +264,6 @@ impl TargetReader for NatsTargetReader {
         before.consumer.created != now.consumer.created
     }
 
-    fn storage_problem(_: &ConsumerLookup, _: &ExitQuery) -> Option<&'static str> {
-        Some("can't be used on NATS: export the messages instead")
-    }
-
     fn add(&self, message: &Outgoing) -> bool {
         let mut subjects = self.subjects();
         let window_end = |subjects: &OutgoingSubjects| self.first()?.duplicate_window_end(subjects);

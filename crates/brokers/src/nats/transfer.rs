@@ -25,7 +25,7 @@ use crate::polled_target::{PolledWatch, REFRESH_INTERVAL};
 pub(super) struct NatsTransfer {
     setup: NatsSessionSetup,
     facts: TransferFacts,
-    /// `None` for a discard.
+    /// `None` for a discard and an undo.
     watch: Option<PolledWatch<NatsTargetReader>>,
     /// False if the consumer was unknown at the start, so that `setup` may lack its replay subject.
     has_target: bool,
@@ -111,7 +111,7 @@ impl Transfer for NatsTransfer {
     }
 
     fn can_publish(&self, message: &Outgoing) -> bool {
-        self.watch.as_ref().is_some_and(|watch| watch.reader.admit(message).is_some())
+        self.watch.as_ref().is_none_or(|watch| watch.reader.admit(message).is_some())
     }
 
     fn connect(&self, output: SessionOutput) -> BoxFuture<'_, Result<Arc<dyn TransferSession>, BrokerError>> {

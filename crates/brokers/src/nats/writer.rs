@@ -1,8 +1,8 @@
-//! Appends the messages of a restore to a dead-letter queue.
+//! Appends the messages of a restore to a dead-letter queue, or originals to their stream.
 
 use futures::future::{BoxFuture, join_all};
 use redrive_dead_letter::message::Message;
-use redrive_dead_letter::nats::format::{NewStreamMessage, PublishRefusal, StreamConfig, StreamState};
+use redrive_dead_letter::nats::format::{NewStreamMessage, PublishRefusal, StreamConfig};
 
 use super::client::{NatsError, NatsErrorKind, PendingAck};
 use super::dead_letters::DeadLetterStream;
@@ -14,8 +14,6 @@ type FailedWrite = (WriteOutcome, QueueWriteError);
 
 pub(super) struct NatsWriter {
     stream: DeadLetterStream,
-    /// The stream before the restore.
-    state: StreamState,
     config: StreamConfig,
     max_bytes: usize,
     user: String,
@@ -26,13 +24,7 @@ impl NatsWriter {
         let info = stream.describe().await?;
         let max_msg_size = usize::try_from(info.config.max_msg_size).ok().filter(|limit| *limit > 0);
         let max_bytes = stream.client.max_payload().await?.min(max_msg_size.unwrap_or(usize::MAX));
-        Ok(Self {
-            state: info.state,
-            config: info.config,
-            max_bytes,
-            user: stream.client.endpoint().user(),
-            stream,
-        })
+        Ok(Self { config: info.config, max_bytes, user: stream.client.endpoint().user(), stream })
     }
 
     fn prepare(
@@ -42,6 +34,9 @@ impl NatsWriter {
     ) -> Result<NewStreamMessage, ContentRefusal> {
         let AppendedMessage { origin, properties, body } = message;
         Ok(match &self.stream.consumer {
+            Some(consumer) if self.stream.has_originals => {
+                NewStreamMessage::kept(consumer, random_id, origin, properties, body.clone(), self.max_bytes)?
+            }
             Some(consumer) => NewStreamMessage::restored(
                 consumer,
                 random_id,
@@ -74,7 +69,7 @@ impl NatsWriter {
     }
 }
 
-fn random_id() -> Result<u128, NatsError> {
+pub(super) fn random_id() -> Result<u128, NatsError> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes)
         .map_err(|error| NatsErrorKind::Invalid.because("choose a random subject", &error.to_string()))?;
@@ -98,14 +93,10 @@ impl QueueWriter for NatsWriter {
 
     fn warning(&self, exported: &Message) -> Option<&'static str> {
         let nats = exported.origin.nats()?;
-        if self.stream.consumer.as_ref().is_some_and(|own| nats.work_queue != own.work_queue()) {
-            return Some(
-                "the message has failed in another consumer, and a replay would deliver it to this one",
-            );
-        }
-        let StreamState { messages, first_ts, last_ts, .. } = self.state;
-        (messages > 0 && (first_ts..=last_ts).contains(&nats.stored_at))
-            .then_some("if the original still waits in this queue, a replay would deliver the message twice")
+        let is_foreign = self.stream.consumer.as_ref().is_some_and(|own| nats.work_queue != own.work_queue());
+        is_foreign.then_some(
+            "the message has failed in another consumer, and a replay would deliver it to this one",
+        )
     }
 
     fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt> {

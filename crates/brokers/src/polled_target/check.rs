@@ -12,13 +12,13 @@ use redrive_topology::finding::Finding;
 use redrive_topology::finding_code::FindingCode;
 
 use super::watch::{PolledWatch, TargetReader};
-use crate::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
+use crate::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
 
 type OutgoingCheck<T> = Box<dyn Fn(&OutgoingMessages) -> Vec<T> + Send + Sync>;
 
 pub(crate) struct PolledCheck<R: TargetReader> {
     pub facts: PlanFacts,
-    /// `None` for a discard that keeps no originals.
+    /// `None` for a discard.
     pub watch: Option<PolledWatch<R>>,
     /// The findings that don't depend on the messages.
     pub general: Vec<Finding>,
@@ -53,16 +53,11 @@ impl<R: TargetReader> PolledCheck<R> {
         TransferFacts {
             subject: self.facts.subject.clone(),
             refusal: self.refusal(),
-            originals_problem: self.originals_problem(),
             routes: self.facts.routes.clone(),
             queues: settings.criteria.queues.clone(),
             channels: u16::MAX,
             ..TransferFacts::default()
         }
-    }
-
-    fn originals_problem(&self) -> Option<&'static str> {
-        self.watch.as_ref()?.originals_problem()
     }
 
     fn list_findings(&self, outgoing: &OutgoingMessages) -> Vec<Finding> {
@@ -87,7 +82,7 @@ impl<R: TargetReader> PlanCheck for PolledCheck<R> {
         Box::pin(ready(Ok(PlanFindings {
             hashed: self.list_findings(outgoing),
             exits: self.list_exits.as_ref().map(|list| list(outgoing)),
-            originals_problem: self.originals_problem(),
+            may_lose_messages: self.watch.as_ref().is_some_and(|watch| watch.current().may_lose_messages()),
             routing_key_problem: None,
         })))
     }

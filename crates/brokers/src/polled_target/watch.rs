@@ -39,9 +39,6 @@ pub(crate) trait TargetReader: Send + Sync {
 
     fn was_deleted(before: &Self::Lookup, now: &Self::Lookup) -> bool;
 
-    /// Why the object may lose the last copy of a message. Continues its name.
-    fn storage_problem(object: &Self::Lookup, query: &ExitQuery) -> Option<&'static str>;
-
     /// Adds a message that is about to move. Returns whether it needs a new check of the target.
     fn add(&self, _message: &Outgoing) -> bool {
         false
@@ -103,14 +100,6 @@ impl<R: TargetReader> PolledWatch<R> {
         self.state().lookups.get(self.target.as_ref()?).cloned()
     }
 
-    pub(crate) fn storage_problem(&self, name: &str) -> Option<&'static str> {
-        self.find(name, |object| R::storage_problem(object, &self.query))
-    }
-
-    pub(super) fn originals_problem(&self) -> Option<&'static str> {
-        self.storage_problem(self.query.originals_queue.as_ref()?)
-    }
-
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let exits = self.current();
         exit_findings(&exits, &exits.to_permit())
@@ -124,10 +113,7 @@ impl<R: TargetReader> PolledWatch<R> {
         if self.is_outdated() {
             self.refresh().await?;
         }
-        Ok(match self.originals_problem() {
-            Some(why) => TargetPermit::Unsafe(format!("the {} for the originals {why}", R::NOUN)),
-            None => self.state().exits.to_permit(),
-        })
+        Ok(self.state().exits.to_permit())
     }
 
     fn replace_lookups(&self, lookups: BTreeMap<String, R::Lookup>) {
@@ -187,7 +173,7 @@ impl<R: TargetReader> ExitWatch for PolledWatch<R> {
     fn refresh(&self) -> BoxFuture<'_, Result<(), BrokerError>> {
         Box::pin(async move {
             let mut lookups = BTreeMap::new();
-            for name in self.target.iter().chain(&self.query.originals_queue).chain(&self.query.limit_queue) {
+            for name in self.target.iter().chain(&self.query.limit_queue) {
                 lookups.insert(name.clone(), self.reader.look_up(name).await?);
             }
             self.replace_lookups(lookups);

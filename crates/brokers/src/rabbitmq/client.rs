@@ -1,5 +1,9 @@
 //! RabbitMQ behind the interface of all brokers.
 
+use crate::interface::ORIGINALS_CONNECTION;
+use crate::interface::{RunMarkPlace, RunMarks};
+use redrive_dead_letter::kept::OriginalsPlace;
+use redrive_replay::originals::OriginalsState;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
@@ -176,6 +180,48 @@ impl Broker for RabbitMq {
     ) -> BoxFuture<'a, Result<Vec<Message>, ScanError>> {
         Box::pin(async move {
             replay::recent_errors::read(&self.queue(vhost, name), self.management()?, options).await
+        })
+    }
+
+    fn check_originals<'a>(
+        &'a self,
+        vhost: &'a str,
+        dlq: &'a str,
+        place: &'a OriginalsPlace,
+        declares: bool,
+    ) -> BoxFuture<'a, Result<OriginalsState, BrokerError>> {
+        Box::pin(async move {
+            replay::originals::check(
+                &self.queue(vhost, &place.queue),
+                self.management()?,
+                dlq,
+                place,
+                declares,
+            )
+            .await
+        })
+    }
+
+    fn read_run_marks<'a>(&'a self, place: RunMarkPlace<'a>) -> BoxFuture<'a, Result<RunMarks, BrokerError>> {
+        Box::pin(async move { super::run_marks::read_run_marks(self.management()?, place).await })
+    }
+
+    fn write_run_marks<'a>(
+        &'a self,
+        place: RunMarkPlace<'a>,
+        marks: &'a RunMarks,
+    ) -> BoxFuture<'a, Result<(), BrokerError>> {
+        Box::pin(async move { super::run_marks::write_run_marks(self.management()?, place, marks).await })
+    }
+
+    fn open_originals<'a>(
+        &'a self,
+        vhost: &'a str,
+        place: &'a OriginalsPlace,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueWriter>, BrokerError>> {
+        Box::pin(async move {
+            let writer = ConfirmedWriter::open(self.queue(vhost, &place.queue), ORIGINALS_CONNECTION).await?;
+            Ok(Box::new(writer.through(replay::originals::exchange_of(place))) as Box<dyn QueueWriter>)
         })
     }
 

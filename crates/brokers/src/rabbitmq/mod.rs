@@ -43,6 +43,7 @@ mod reading;
 mod refusal;
 pub mod replay;
 mod rows;
+mod run_marks;
 mod snapshot;
 mod stream;
 pub(super) mod tls;

@@ -1,4 +1,4 @@
-//! Publishes batches of messages to one queue through the default exchange, mandatory and confirmed.
+//! Publishes batches of messages to one queue, mandatory and confirmed.
 
 use futures::future::BoxFuture;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
@@ -17,6 +17,8 @@ use crate::interface::{
 
 pub(super) struct ConfirmedWriter {
     target: ReplayedQueue,
+    /// Empty for the default exchange.
+    exchange: ShortString,
     name: ShortString,
     connection: Connection,
     channel: Channel,
@@ -36,7 +38,12 @@ impl ConfirmedWriter {
         let channel = timeout(PATIENCE, open).await.map_err(|_| amqp::late(endpoint))?;
         let channel = channel.map_err(|error| amqp::classify_error(endpoint, vhost, "publish", error))?;
         let name = convert::short(queue.clone()).unwrap_or_default();
-        Ok(Self { target, name, connection, channel, largest_body: 0 })
+        Ok(Self { target, exchange: ShortString::default(), name, connection, channel, largest_body: 0 })
+    }
+
+    /// Publishes to an exchange that leads only to the queue.
+    pub(super) fn through(self, exchange: String) -> Self {
+        Self { exchange: convert::short(exchange).unwrap_or_default(), ..self }
     }
 
     /// Collects every confirm that arrives, including those after an error.
@@ -54,7 +61,13 @@ impl ConfirmedWriter {
             let publish = async {
                 let properties = convert::copy_properties(&message.properties).map_err(amqp::too_long)?;
                 self.channel
-                    .basic_publish("".into(), self.name.clone(), options, &message.body, properties)
+                    .basic_publish(
+                        self.exchange.clone(),
+                        self.name.clone(),
+                        options,
+                        &message.body,
+                        properties,
+                    )
                     .await
             };
             match self.call(deadline, publish).await {

@@ -1,5 +1,9 @@
 //! SQS behind the interface of brokers. It has one vhost, whose name is ignored.
 
+use super::target_watch;
+use crate::interface::{RunMarkPlace, RunMarks};
+use redrive_dead_letter::kept::OriginalsPlace;
+use redrive_replay::originals::OriginalsState;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -170,6 +174,28 @@ impl Broker for Sqs {
             Ok(Arc::new(SqsTransfer::prepare(self.client.clone(), settings, self.kept.clone()).await?)
                 as Arc<dyn Transfer>)
         })
+    }
+
+    fn check_originals<'a>(
+        &'a self,
+        _: &'a str,
+        dlq: &'a str,
+        place: &'a OriginalsPlace,
+        _: bool,
+    ) -> BoxFuture<'a, Result<OriginalsState, BrokerError>> {
+        Box::pin(target_watch::check_originals(self.client.clone(), dlq, &place.queue))
+    }
+
+    fn read_run_marks<'a>(&'a self, place: RunMarkPlace<'a>) -> BoxFuture<'a, Result<RunMarks, BrokerError>> {
+        Box::pin(self.client.read_run_marks(place.dlq))
+    }
+
+    fn write_run_marks<'a>(
+        &'a self,
+        place: RunMarkPlace<'a>,
+        marks: &'a RunMarks,
+    ) -> BoxFuture<'a, Result<(), BrokerError>> {
+        Box::pin(self.client.write_run_marks(place.dlq, marks))
     }
 
     fn open_writer<'a>(

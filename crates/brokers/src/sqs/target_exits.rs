@@ -56,7 +56,7 @@ impl TargetLookup {
     /// Why it may lose the last copy of a message. Continues "the queue".
     pub(super) fn storage_problem(&self, query: &ExitQuery) -> Option<&'static str> {
         match self {
-            Self::Missing => Some("does not exist: create it"),
+            Self::Missing => Some("does not exist: create it as `redrive diff` shows"),
             Self::Forbidden => {
                 Some("can't be checked: allow sqs:GetQueueUrl and sqs:GetQueueAttributes on it")
             }

@@ -1,5 +1,6 @@
 //! Reads the queues or the function to which a run writes.
 
+use redrive_replay::originals::OriginalsState;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -34,7 +35,9 @@ impl TargetWatch {
     /// The rewrite has already checked the payload for a function.
     pub(super) fn can_publish(&self, message: &Outgoing) -> bool {
         let Outgoing { origin, routing_key: name, properties, body, .. } = message;
-        if self.query.limit_queue.as_ref() == Some(name) && self.storage_problem(name).is_some() {
+        if self.query.limit_queue.as_ref() == Some(name)
+            && self.find(name, |queue| queue.storage_problem(&self.query)).is_some()
+        {
             return false;
         }
         function_name(name).is_some()
@@ -73,8 +76,15 @@ impl TargetReader for SqsTargetReader {
     fn was_deleted(before: &TargetLookup, now: &TargetLookup) -> bool {
         before.exists() && *now == TargetLookup::Missing
     }
+}
 
-    fn storage_problem(queue: &TargetLookup, query: &ExitQuery) -> Option<&'static str> {
-        queue.storage_problem(query)
-    }
+pub(super) async fn check_originals(
+    client: SqsClient,
+    dlq: &str,
+    name: &str,
+) -> Result<OriginalsState, BrokerError> {
+    let found = SqsTargetReader(client).look_up(name).await?;
+    let query = ExitQuery { replayed_queue: Some(dlq.to_owned()), ..ExitQuery::for_storage(name) };
+    let retention = found.queue().and_then(|queue| queue.retention);
+    Ok(OriginalsState { retention, ..OriginalsState::with_problem(found.storage_problem(&query)) })
 }

@@ -11,7 +11,6 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use regex::Regex;
@@ -24,7 +23,6 @@ use crate::compatibility::{ConsumerPreparation, is_signature_header};
 pub use crate::edit::edit_failure::EditFailure;
 use crate::failure::FailureContext;
 use crate::framework::{FrameworkTable, is_retry_state_header};
-use crate::kept::KeptFor;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
 use crate::message::{HeaderValue, Message, Outgoing};
@@ -51,8 +49,8 @@ pub fn is_protected_header(name: &str) -> bool {
     is_managed_header(name) || is_retry_state_header(name)
 }
 
-/// A checked `spec.to.edited`, with the settings for string headers and originals. A run that needs only those
-/// settings has an edit without changes.
+/// A checked `spec.to.edited`, with the setting for string headers. A run that needs only that setting
+/// has an edit without changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageEdit {
     /// `None` removes the header.
@@ -60,14 +58,6 @@ pub struct MessageEdit {
     pub patch: Option<JsonPatch>,
     /// The types of Redrive's own headers, unless the framework of a message accepts fewer.
     pub header_types: HeaderTypes,
-    /// `None` if the run keeps no originals, or the caller archives them.
-    pub originals_queue: Option<String>,
-    /// Whether that queue is the pipeline's own parking lot.
-    pub uses_parking_lot: bool,
-    /// Set if Redrive declares that queue for the originals, which then expire.
-    pub retention: Option<Duration>,
-    /// What each original records about the run.
-    pub kept_for: Option<KeptFor>,
 }
 
 /// A message before and after an edit, each with its payload as the body, or with the envelope that the patch changes.
@@ -184,13 +174,18 @@ impl MessageEdit {
         Ok(())
     }
 
-    pub fn to_record(&self, original: &Message, edited: &Message) -> EditRecord {
+    pub fn to_record(
+        &self,
+        original: &Message,
+        edited: &Message,
+        originals_queue: Option<&str>,
+    ) -> EditRecord {
         let hash = |body: &[u8]| self.patch.as_ref().map(|_| format!("{:x}", Sha256::digest(body)));
         EditRecord {
             fingerprint: Fingerprint::of(edited).to_string(),
             original_body_sha256: hash(&original.body),
             edited_body_sha256: hash(&edited.body),
-            originals_queue: self.originals_queue.clone(),
+            originals_queue: originals_queue.map(str::to_owned),
         }
     }
 }

@@ -125,7 +125,7 @@ fn existing_header_keeps_its_type() {
             edit.apply(&mut message).map(|()| message.properties.header("v").unwrap().clone()),
             wanted
         );
-        assert_eq!(edit.to_record(&message, &message).original_body_sha256, None);
+        assert_eq!(edit.to_record(&message, &message, None).original_body_sha256, None);
     }
 }
 

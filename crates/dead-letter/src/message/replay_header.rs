@@ -33,7 +33,11 @@ pub const SET_ASIDE_AT: &str = "x-redrive-set-aside-at";
 pub const SET_ASIDE_BY: &str = "x-redrive-set-aside-by";
 /// On a kept original: the operation, the users and the justification of its replay, as JSON. A replay or a restore removes this header.
 pub const KEPT_FOR: &str = "x-redrive-kept-for";
-/// `true` on the kept original of an edited message, and on any original in the parking lot. A replay removes this header.
+/// `true` on the original of an edit that an earlier version has kept in the parking lot. A replay removes this header.
 pub const SUPERSEDED: &str = "x-redrive-superseded";
-/// The users who have requested and approved its restore in the team console. A replay removes this header.
+/// The users who have requested and approved its undo or restore. A replay removes this header.
 pub const RESTORED_BY: &str = "x-redrive-restored-by";
+/// When an undo or a restore has brought it back, in milliseconds since 1970, as a string. A replay removes this header.
+pub const RESTORED_AT: &str = "x-redrive-restored-at";
+/// The fingerprint of the exported message from which it was restored. A replay removes this header.
+pub const RESTORED_FROM: &str = "x-redrive-restored-from";

@@ -15,8 +15,6 @@ pub struct EngineOptions {
     pub planned: Option<u64>,
     /// The messages that a read before the run has requeued, at most. A pass receives all of them before it ends.
     pub requeued: u64,
-    /// The queue that must confirm a copy of each message before it is published.
-    pub originals_queue: Option<String>,
     pub broker: BrokerKind,
 }
 
@@ -27,11 +25,7 @@ impl EngineOptions {
 
     /// Why the run waits after a refused publish.
     pub(super) fn describe_refusal(&self) -> String {
-        let by_target = format!("the target refuses {}; they are published again", self.words().messages);
-        match &self.originals_queue {
-            Some(queue) => format!("{queue:?} is missing or refuses the originals, or {by_target}"),
-            None => by_target,
-        }
+        format!("the target refuses {}; they are published again", self.words().messages)
     }
 }
 

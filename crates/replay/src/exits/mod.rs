@@ -143,7 +143,7 @@ pub struct ExitQuery {
     pub failure_queues: Vec<String>,
     /// The queue for messages that were replayed too often.
     pub limit_queue: Option<String>,
-    pub originals_queue: Option<String>,
+
     /// Whether the application may delay failed messages in its own queues.
     pub has_own_retries: bool,
     /// Whether the replayed queue needs room for a duplicate of each message in flight.
@@ -168,7 +168,7 @@ impl ExitQuery {
             replayed_queue: None,
             failure_queues: Vec::new(),
             limit_queue: None,
-            originals_queue: None,
+
             has_own_retries: false,
             reserves_duplicate_room: false,
             allows_compaction: false,
@@ -242,6 +242,19 @@ impl TargetExits {
         })
     }
 
+    /// Whether a moved message may be lost without a copy. Otherwise a failure provably makes it a dead letter again.
+    pub fn may_lose_messages(&self) -> bool {
+        self.drops_rejections()
+            || self.exits.iter().any(|exit| match exit.effect {
+                ExitEffect::Accepted => true,
+                ExitEffect::Unverified => {
+                    matches!(exit.kind, ExitKind::Rejection | ExitKind::AutoAcknowledgement)
+                }
+                // No message moves while an exit is known to drop it.
+                ExitEffect::Drops | ExitEffect::Keeps | ExitEffect::NeedsPace(_) => false,
+            })
+    }
+
     /// Whether the target drops a rejected message.
     pub fn drops_rejections(&self) -> bool {
         self.exits.iter().filter(|exit| exit.kind == ExitKind::Rejection).any(|exit| {
@@ -282,8 +295,11 @@ pub fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMess
     reached.receivers.iter().for_each(|name| add(name, query.target_use, false));
     // The owners of a fan-out's other queues may drop their copies. No copy may displace their messages.
     reached.copies.difference(&reached.receivers).for_each(|name| add(name, query.target_use, true));
-    let limit_queue = query.limit_queue.iter().filter(|_| messages.has_over_limit);
-    limit_queue.chain(&query.originals_queue).for_each(|name| add(name, TargetUse::Storage, false));
+    query
+        .limit_queue
+        .iter()
+        .filter(|_| messages.has_over_limit)
+        .for_each(|name| add(name, TargetUse::Storage, false));
     let delays = listed.delay_queues.iter().filter_map(|name| vhost.queue(name)?.message_ttl());
     listed.delay = delays.fold(Duration::ZERO, Duration::saturating_add);
     listed.outages = RouteOutages::find(vhost, query, &reached, &listed);
@@ -302,13 +318,6 @@ pub fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMess
     for exit in listed.exits.iter_mut().filter(|exit| query.accepted.contains(&exit.kind)) {
         if matches!(exit.effect, ExitEffect::Drops | ExitEffect::NeedsPace(_)) {
             exit.effect = ExitEffect::Accepted;
-        }
-    }
-    // Originals are the last copy, so `acceptLoss` does not apply to their queue. A refused original is retried.
-    for exit in listed.exits.iter_mut().filter(|exit| query.originals_queue.as_ref() == Some(&exit.queue)) {
-        if exit.code != FindingCode::TargetLimit {
-            exit.effect = ExitEffect::Drops;
-            exit.code = FindingCode::OriginalsQueue;
         }
     }
     listed

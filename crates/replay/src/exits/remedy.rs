@@ -2,8 +2,6 @@
 //!
 //! The target, the selection and the accepted losses of a `DlqReplay` are immutable, so no remedy advises an edit of them.
 
-use redrive_topology::finding_code::FindingCode;
-
 use super::{ExitKind, TargetExit};
 use crate::settings::setting_names::{NamedSetting, SettingNames};
 
@@ -52,7 +50,7 @@ impl TargetExit {
     }
 
     pub(super) fn with_acceptance(&self, advice: &str) -> String {
-        match self.kind.acceptance(self.names).filter(|_| self.code != FindingCode::OriginalsQueue) {
+        match self.kind.acceptance(self.names) {
             // An expired message may be kept as a dead letter.
             Some(how) if self.kind == ExitKind::Expiry => {
                 format!("{advice}. To let {} expire, {how}", self.words.messages)

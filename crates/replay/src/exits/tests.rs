@@ -426,15 +426,12 @@ fn queue_with_the_only_copy_of_some_messages_has_all_exits() {
 }
 
 #[test]
-fn queues_for_originals_and_for_messages_over_the_limit_are_watched_too() {
+fn queue_for_messages_over_the_limit_is_watched_too() {
     let mut replay = Replay::ordinary(json!({})).queue("kept", json!({"x-message-ttl": 5_000}));
     replay.query.limit_queue = Some("kept".to_owned());
     assert_eq!(replay.exits(), [""; 0]);
     replay.messages.has_over_limit = true;
     assert_eq!(replay.exits(), ["TargetExpires Drops"]);
-    replay.query.originals_queue = replay.query.limit_queue.take();
-    replay.query.accepted = [ExitKind::Expiry].into();
-    assert_eq!(replay.exits(), ["OriginalsQueue Drops"]);
 }
 
 fn with_limited_dlq() -> Replay {

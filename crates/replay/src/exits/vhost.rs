@@ -57,6 +57,10 @@ impl VhostState {
         self.observed.queues.get(name).is_some_and(|found| found.kind == QueueType::Quorum)
     }
 
+    pub fn message_ttl(&self, queue: &str) -> Option<std::time::Duration> {
+        self.queue(queue)?.message_ttl()
+    }
+
     pub(super) fn queue<'a>(&'a self, name: &str) -> Option<VhostQueue<'a>> {
         let (name, declared) = self.observed.queues.get_key_value(name)?;
         Some(VhostQueue {

@@ -12,6 +12,7 @@ mod records;
 mod tests;
 
 use jiff::Timestamp;
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use serde::Serialize;
 
@@ -40,7 +41,7 @@ pub struct MessageStory {
     pub queues: Vec<String>,
     /// The oldest first.
     pub events: Vec<StoryEvent>,
-    /// Set if it was or may have been discarded, and a copy was found.
+    /// Set if it was discarded, and a copy was found.
     #[serde(skip)]
     pub undo: Option<UndoSource>,
 }
@@ -55,6 +56,8 @@ pub enum StoryState {
     Discarded,
     /// Replayed or discarded.
     Removed,
+    /// It was restored, and has left its queue since without a record that was found.
+    Restored,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -110,9 +113,23 @@ pub struct StoryActor {
 /// The copy from which a discard can be undone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UndoSource {
+    /// The discard, as `namespace/name`.
+    pub replay: Option<String>,
     pub place: CopyPlace,
     pub fingerprint: Fingerprint,
     pub id: Option<String>,
+}
+
+impl UndoSource {
+    /// The name of the discard, if a `DlqReplay` in this namespace can undo it. Earlier versions have kept some originals
+    /// in one of the pipeline's `listed` queues of dead letters.
+    pub fn pipeline_replay(&self, namespace: &str, listed: &[&str]) -> Option<&str> {
+        let is_kept = match &self.place {
+            CopyPlace::Originals(queue) => !listed.contains(&queue.as_str()),
+            place => *place == CopyPlace::Settled,
+        };
+        self.replay.as_ref()?.strip_prefix(namespace)?.strip_prefix('/').filter(|_| is_kept)
+    }
 }
 
 impl MessageStory {
@@ -151,6 +168,9 @@ impl MessageStory {
             StoryState::SetAside => "was set aside, but was not found there".to_owned(),
             StoryState::Discarded => "was discarded".to_owned(),
             StoryState::Removed => "was replayed or discarded".to_owned(),
+            StoryState::Restored => {
+                "was restored, and has left the queue again: no record of that was found".to_owned()
+            }
         }
     }
 
@@ -160,6 +180,29 @@ impl MessageStory {
             [error, replay, requested_by, approved_by, justification]
         });
         [&mut self.key, &mut self.id].into_iter().chain(events).flatten().chain(&mut self.queues)
+    }
+}
+
+impl From<KeptOperation> for StoryEventKind {
+    fn from(operation: KeptOperation) -> Self {
+        match operation {
+            KeptOperation::Replay => Self::Replayed,
+            KeptOperation::Edit => Self::Edited,
+            KeptOperation::Discard => Self::Discarded,
+            KeptOperation::SetAside => Self::SetAside,
+            KeptOperation::Undo => Self::Restored,
+        }
+    }
+}
+
+impl StoryActor {
+    fn of(replay: Option<String>, kept_for: &KeptFor) -> Self {
+        Self {
+            replay,
+            requested_by: kept_for.requested_by.clone(),
+            approved_by: kept_for.approved_by.clone(),
+            justification: Some(kept_for.justification.clone()).filter(|text| !text.is_empty()),
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The settings of one replay: validated, with all defaults filled in, and free of Kubernetes and of flags.
 
+use redrive_dead_letter::kept::{KeptFor, OriginalsPlace};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -53,8 +54,14 @@ pub struct RunSettings {
     pub audit_key: Option<KeyLocation>,
     /// The rules for rewriting messages.
     pub rewriting: Rewriting,
-    /// The user's changes to each message, and the settings for string headers and originals.
+    /// The user's changes to each message, and the setting for string headers.
     pub edit: Option<MessageEdit>,
+    /// `None` if the run needs no copies, the pipeline keeps none, or the caller archives them.
+    pub originals: Option<OriginalsPlace>,
+    /// The operation, the users and the justification, which originals and ledgers record.
+    pub kept_for: KeptFor,
+    /// The replay whose originals this run brings back, as `namespace/name`.
+    pub undone_replay: Option<String>,
     /// The rules for the message formats of frameworks.
     pub compatibility: CompatibilityRules,
     /// The rate, batch size and window.
@@ -138,7 +145,7 @@ impl RunSettings {
 
     /// The queue to which the worker copies each message before it replays or discards the message.
     pub fn originals_queue(&self) -> Option<&String> {
-        self.edit.as_ref()?.originals_queue.as_ref()
+        self.originals.as_ref().map(|place| &place.queue)
     }
 
     /// Whether the user changes headers or bodies.
@@ -162,13 +169,12 @@ impl RunSettings {
         ReplayControls { pace: self.pace.clone(), guard: self.guard.clone(), pause: None, cancel: false }
     }
 
-    /// The question for the exits of the target. `None` for a discard that keeps no originals.
+    /// The question for the exits of the target. `None` for a discard.
     pub fn exit_query(&self) -> Option<ExitQuery> {
-        let is_discard = self.target == ReplayTarget::Discard;
-        if is_discard && self.originals_queue().is_none() {
+        if self.target == ReplayTarget::Discard {
             return None;
         }
-        let only_stores = is_discard || self.compatibility.only_stores;
+        let only_stores = self.compatibility.only_stores;
         let edited = self.edit.iter().flat_map(|edit| &edit.headers);
         Some(ExitQuery {
             set_headers: edited.filter(|(_, value)| value.is_some()).map(|(name, _)| name.clone()).collect(),
@@ -178,7 +184,7 @@ impl RunSettings {
             replayed_queue: Some(self.from.clone()),
             failure_queues: self.failure_queues.clone(),
             limit_queue: self.rewriting.replay_limit_queue.clone(),
-            originals_queue: self.originals_queue().cloned(),
+
             reserves_duplicate_room: false,
             allows_compaction: self.planned.allows_compaction,
             has_own_retries: self.external_dlq.is_some(),

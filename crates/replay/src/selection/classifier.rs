@@ -1,5 +1,6 @@
 //! Classifies messages: applies the selection and the per-message limits, and rewrites them.
 
+use redrive_dead_letter::kept::{self, KeptFor, KeptOperation, OriginalsPlace};
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::time::Duration;
@@ -78,10 +79,13 @@ fn arrived_between(
     start: Timestamp,
 ) -> bool {
     let set_aside = message.properties.header(header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
+    let restored =
+        message.properties.header(header::RESTORED_AT).and_then(read_integer).map(|millis| millis / 1_000);
     let stored = message.origin.stored_at().map(|millis| millis / 1_000);
-    let mut times = [death::last_time(message), context.frameworks.failure_time(message), set_aside, stored]
-        .into_iter()
-        .flatten();
+    let mut times =
+        [death::last_time(message), context.frameworks.failure_time(message), set_aside, restored, stored]
+            .into_iter()
+            .flatten();
     times.any(|second| (made.as_second() + 1..=start.as_second()).contains(&second.cast_signed()))
 }
 
@@ -133,6 +137,8 @@ pub struct ReplayClassifier {
     incompatibility: Cell<Option<IncompatibleFormat>>,
     remarks: RefCell<Vec<&'static str>>,
     edit: Option<MessageEdit>,
+    originals: Option<OriginalsPlace>,
+    kept_for: Option<KeptFor>,
     applied_edit: Cell<Option<AppliedEdit>>,
     recovery: RecoveryContext,
     /// Stands in for the replay id in a plan, whose checks need only a distinct value of the same length.
@@ -164,6 +170,8 @@ impl ReplayClassifier {
             incompatibility: Default::default(),
             remarks: RefCell::default(),
             edit: None,
+            originals: None,
+            kept_for: None,
             applied_edit: Cell::default(),
             recovery: RecoveryContext::default(),
             planned_id: None,
@@ -184,6 +192,10 @@ impl ReplayClassifier {
 
     pub fn with_edit(self, edit: Option<MessageEdit>) -> Self {
         Self { edit, ..self }
+    }
+
+    pub fn with_originals(self, originals: Option<OriginalsPlace>, kept_for: KeptFor) -> Self {
+        Self { originals, kept_for: Some(kept_for), ..self }
     }
 
     pub fn ending_at(self, end_offsets: Option<EndOffsets>) -> Self {
@@ -403,14 +415,15 @@ impl ReplayClassifier {
             return self.discard(message);
         }
         if let (ReplayTarget::Queue(queue), true) = (&self.target, self.compatibility.only_stores) {
-            return self.set_aside(message, queue);
+            return self.record_undo(self.set_aside(message, queue));
         }
         let criteria = self.selection.criteria();
         if criteria.leaves_superseded(&message) {
             return MessageDecision::Leave(KeptReason::Superseded);
         }
-        // Recovery counts its replay in the message, and the original must not have that count.
-        let needs_original = self.changing_edit().is_some() || self.originals_queue().is_some();
+        // Recovery counts its replay in the message, and the original must not have that count. A plan needs no copy.
+        let needs_original =
+            self.changing_edit().is_some() || self.originals_queue().is_some() && self.planned_id.is_none();
         let original = needs_original.then(|| message.clone());
         let is_over_limit = match self.scheduler(fence.time) {
             None => {
@@ -476,7 +489,7 @@ impl ReplayClassifier {
     }
 
     fn originals_queue(&self) -> Option<&str> {
-        self.edit.as_ref()?.originals_queue.as_deref()
+        self.originals.as_ref().map(|place| place.queue.as_str())
     }
 
     fn identify(&self, message: &Message) -> DeadLetterIdentity {
@@ -495,6 +508,16 @@ impl ReplayClassifier {
         };
         self.applied_edit.set(original.is_some().then_some(AppliedEdit { original, changes: None }));
         MessageDecision::Discard
+    }
+
+    /// An undo sets an original aside in the dead-letter queue, where it is an ordinary dead letter.
+    fn record_undo(&self, mut decision: MessageDecision) -> MessageDecision {
+        let undo = self.kept_for.as_ref().filter(|kept_for| kept_for.operation == KeptOperation::Undo);
+        if let (Some(undo), MessageDecision::Publish { message, .. }) = (undo, &mut decision) {
+            kept::release(&mut message.properties);
+            kept::mark_restored(&mut message.properties, undo.describe_users().as_deref(), (self.clock)());
+        }
+        decision
     }
 
     fn set_aside(&self, message: Message, queue: &str) -> MessageDecision {
@@ -581,25 +604,20 @@ impl ReplayClassifier {
     ) -> Result<AppliedEdit, MoveRefusal> {
         let changes = self.changing_edit().zip(edited).map(|(edit, edited)| {
             let published = Message::from(outgoing.clone());
-            AppliedChanges { edited, record: edit.to_record(&original, &published) }
+            AppliedChanges { edited, record: edit.to_record(&original, &published, self.originals_queue()) }
         });
         Ok(AppliedEdit { original: self.copy_original(original, now)?, changes })
     }
 
     /// The copy for the queue of originals, if the run has one. It expires only after the retention.
-    ///
-    /// Replays leave a copy that is marked as superseded. An unedited copy in a separate queue needs no mark, so it is
-    /// an ordinary dead letter once it is restored.
     fn copy_original(&self, mut original: Message, now: Timestamp) -> Result<Option<Outgoing>, MoveRefusal> {
-        let Some((edit, queue)) = self.edit.as_ref().zip(self.originals_queue()) else { return Ok(None) };
+        let Some((place, kept_for)) = self.originals.as_ref().zip(self.kept_for.as_ref()) else {
+            return Ok(None);
+        };
         let identity = self.identify(&original);
-        if edit.has_changes() || edit.uses_parking_lot {
-            let headers = original.properties.headers.get_or_insert_default();
-            headers.insert(header::SUPERSEDED.to_owned(), "true".into());
-        }
-        edit.kept_for.iter().for_each(|kept_for| kept_for.write(&mut original.properties));
-        original.properties.expiration = edit.retention.map(|retention| retention.as_millis().to_string());
-        let to = PublishAddress { exchange: "", routing_key: queue };
+        kept_for.write(&mut original.properties);
+        original.properties.expiration = place.retention.map(|retention| retention.as_millis().to_string());
+        let to = PublishAddress { exchange: "", routing_key: &place.queue };
         let rewriting = Rewriting { keep_expiration: true, idempotency: None, ..self.rewriting.clone() };
         rewrite_edited(original, identity, to, Purpose::Quarantine, &rewriting, self.wire, now).map(Some)
     }
@@ -657,8 +675,7 @@ impl MessageClassifier for ReplayClassifier {
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use redrive_dead_letter::framework::{FrameworkColumn, FrameworkTable};
-    use redrive_dead_letter::kept;
-    use redrive_dead_letter::kept::{KeptFor, KeptOperation};
+
     use redrive_dead_letter::message::{HeaderTable, Outgoing, Properties};
     use redrive_dead_letter::rewrite::as_test;
     use redrive_dead_letter::rewriting::FailureHandling;
@@ -765,13 +782,27 @@ mod tests {
     }
 
     #[test]
-    fn original_of_an_edit_reaches_consumers_only_if_it_is_selected_by_its_header() {
-        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..removing_a_header() };
-        let mut editing = classifier(queue(), Criteria::default(), None).with_edit(Some(edit));
-        let (edited, _) = published(editing.classify(with([]), FENCE));
-        let properties = editing.take_edit().unwrap().original.unwrap().properties;
-        assert_eq!(properties.header(header::ID), edited.properties.header(header::ID));
-        let original = Message { properties, ..Message::default() };
+    fn original_of_an_edit_is_an_ordinary_dead_letter_after_an_undo() {
+        let mut editing =
+            keeping_originals(queue(), Criteria::default()).with_edit(Some(removing_a_header()));
+        let (edited, _) = published(editing.classify(with([("debug", "on".into())]), FENCE));
+        let original = Message::from(editing.take_edit().unwrap().original.unwrap());
+        assert_eq!(original.properties.header(header::ID), edited.properties.header(header::ID));
+
+        let rules = CompatibilityRules { only_stores: true, ..CompatibilityRules::default() };
+        let undo = classifier(ReplayTarget::Queue("dlq".to_owned()), Criteria::default(), None)
+            .with_compatibility(rules);
+        let (back, _) =
+            published(undo.with_originals(None, kept_for(KeptOperation::Undo)).classify(original, FENCE));
+        let header = |name| back.properties.header(name).and_then(HeaderValue::as_text);
+        assert_eq!(["debug", header::RESTORED_BY].map(header), [Some("on"), Some("requester")]);
+        assert_eq!([header::KEPT_FOR, header::SET_ASIDE_BY].map(header), [None, None]);
+        assert_eq!(back.properties.expiration, None);
+    }
+
+    #[test]
+    fn superseded_original_reaches_consumers_only_if_it_is_selected_by_its_header() {
+        let original = with([(header::SUPERSEDED, "true".into())]);
         let decide = |target, criteria, only_stores| {
             let rules = CompatibilityRules { only_stores, ..CompatibilityRules::default() };
             classifier(target, criteria, None).with_compatibility(rules).classify(original.clone(), FENCE)
@@ -793,9 +824,24 @@ mod tests {
         assert!(!is_marked(decide(queue(), Criteria { headers, ..Criteria::default() }, false)));
     }
 
+    fn kept_for(operation: KeptOperation) -> KeptFor {
+        KeptFor {
+            operation,
+            requested_by: Some("requester".to_owned()),
+            approved_by: None,
+            justification: "test orders".to_owned(),
+        }
+    }
+
     fn keeping_originals(target: ReplayTarget, criteria: Criteria) -> ReplayClassifier {
-        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..MessageEdit::default() };
-        classifier(target, criteria, Some("limit")).with_edit(Some(edit))
+        let operation =
+            if target == ReplayTarget::Discard { KeptOperation::Discard } else { KeptOperation::Replay };
+        let place = OriginalsPlace {
+            queue: "kept".to_owned(),
+            retention: Some(Duration::from_secs(60)),
+            max_bytes: None,
+        };
+        classifier(target, criteria, Some("limit")).with_originals(Some(place), kept_for(operation))
     }
 
     #[test]
@@ -850,35 +896,13 @@ mod tests {
 
     #[test]
     fn original_records_its_discard_and_expires_until_it_is_restored() {
-        let kept_for = KeptFor {
-            operation: KeptOperation::Discard,
-            requested_by: Some("requester".to_owned()),
-            approved_by: None,
-            justification: "test orders".to_owned(),
-        };
-        let edit = MessageEdit {
-            originals_queue: Some("kept".to_owned()),
-            retention: Some(std::time::Duration::from_secs(60)),
-            kept_for: Some(kept_for.clone()),
-            ..MessageEdit::default()
-        };
-        let mut classifier =
-            classifier(ReplayTarget::Discard, Criteria::default(), None).with_edit(Some(edit));
+        let kept_for = kept_for(KeptOperation::Discard);
+        let mut classifier = keeping_originals(ReplayTarget::Discard, Criteria::default());
         assert_eq!(classifier.classify(Message::default(), FENCE), MessageDecision::Discard);
         let mut copy = classifier.take_edit().unwrap().original.unwrap().properties;
         assert_eq!((KeptFor::read(&copy), copy.expiration.as_deref()), (Some(kept_for), Some("60000")));
         kept::release(&mut copy);
         assert_eq!((KeptFor::read(&copy), copy.expiration), (None, None));
-    }
-
-    #[test]
-    fn original_in_the_parking_lot_is_superseded() {
-        let originals_queue = Some("parking".to_owned());
-        let edit = MessageEdit { originals_queue, uses_parking_lot: true, ..MessageEdit::default() };
-        let mut keeping = classifier(queue(), Criteria::default(), None).with_edit(Some(edit));
-        published(keeping.classify(with([]), FENCE));
-        let original = keeping.take_edit().unwrap().original.unwrap();
-        assert!(original.properties.header(header::SUPERSEDED).is_some());
     }
 
     #[test]

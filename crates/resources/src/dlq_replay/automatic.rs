@@ -95,6 +95,9 @@ impl RetryPipelineSpec {
         let name = RunName { namespace: "", name: "", uid: "" };
         let run =
             replay.to_pipeline_settings(name, pipeline, &[], &self.replay_policy.clone().unwrap_or_default());
+        let run = run.and_then(|mut run| {
+            self.choose_originals(&mut run, pipeline).map(|()| run).map_err(|problem| vec![problem])
+        });
         if run.as_ref().is_ok_and(|run| {
             run.criteria.recovery_scope.includes_unknown_age && run.criteria.selects_by_time()
         }) {

@@ -9,7 +9,7 @@ impl ReplayProgress {
     /// The possible duplicates if the replay ends now. A killed worker's unsettled messages join
     /// `duplicates_possible` only if a later worker runs the engine.
     pub fn max_duplicates(&self) -> i64 {
-        self.duplicates_possible + self.in_flight
+        self.duplicates_possible + self.checkpoint().in_flight
     }
 
     /// Messages that the replay has taken out of its queue.
@@ -78,7 +78,7 @@ impl DlqReplay {
         // No worker has read the queue at the end.
         if let Some(count @ 1..) = stayed.as_mut().filter(|_| is_exact && progress.stayed_because.is_empty())
         {
-            let uncounted = progress.under_way.min(*count);
+            let uncounted = progress.checkpoint().under_way.min(*count);
             *count -= uncounted;
             progress.uncounted = (uncounted > 0).then_some(uncounted);
             progress.stayed_because.extend(
@@ -112,19 +112,22 @@ impl DlqReplay {
     #[must_use]
     pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
         let progress = self.status.as_ref()?.progress.as_ref()?;
-        let in_queue = progress.fence.as_ref()?.count;
+        let in_queue = progress.checkpoint().fence.as_ref()?.count;
         if let Some(exact) = self.plan().and_then(|plan| plan.exact.as_ref()) {
             return Some((exact.messages - progress.gone()).max(0));
         }
         if self.plan().is_some_and(ReplayPlan::has_unseen_messages) {
-            let is_limited =
-                self.message_limit().is_some_and(|limit| progress.moved() + progress.under_way >= limit);
+            let is_limited = self
+                .message_limit()
+                .is_some_and(|limit| progress.moved() + progress.checkpoint().under_way >= limit);
             let is_complete = matches!(result, ReplayReason::Completed | ReplayReason::MessagesReturned)
                 && progress.failed + progress.skipped == 0;
             return (is_complete && !is_limited).then_some(0);
         }
-        let is_reached =
-            |limit| limit < in_queue - self.unselected() && progress.moved() + progress.under_way >= limit;
+        let is_reached = |limit| {
+            limit < in_queue - self.unselected()
+                && progress.moved() + progress.checkpoint().under_way >= limit
+        };
         let is_limited = self.message_limit().is_some_and(is_reached);
         let without_gone = |selected: i64| (selected - progress.gone()).max(0);
         Some(match result {
@@ -146,7 +149,8 @@ mod tests {
 
     #[test]
     fn summary_counts_the_unsettled_messages_of_the_last_worker_as_possible_duplicates() {
-        let progress = ReplayProgress { duplicates_possible: 2, in_flight: 10, ..ReplayProgress::default() };
+        let mut progress = ReplayProgress { duplicates_possible: 2, ..ReplayProgress::default() };
+        progress.checkpoint_mut().in_flight = 10;
         let replay: DlqReplay = serde_json::from_value(json!({
             "metadata": {},
             "spec": {"pipelineRef": {"name": "orders"}, "justification": "fixed"},

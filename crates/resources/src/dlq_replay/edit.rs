@@ -110,9 +110,7 @@ impl ReplayEdit {
 
     pub fn why_forbidden(&self, policy: &ReplayPolicy) -> Option<&'static str> {
         if !policy.allow_edit {
-            return Some(
-                "the pipeline does not allow edits, which need replayPolicy.allowEdit and a queue for the originals",
-            );
+            return Some("the pipeline does not allow edits, which need replayPolicy.allowEdit");
         }
         // The plan counts the messages to which a patch applies, which reveals their content.
         (self.patch.is_some() && !policy.allow_body)

@@ -5,6 +5,7 @@ mod account;
 mod approval;
 mod automatic;
 mod cause_result;
+mod checkpoint;
 mod counts;
 mod derived_pace;
 mod edit;
@@ -27,6 +28,7 @@ mod success;
 pub use accepted_loss::AcceptedLoss;
 pub use account::{MAX_ACCOUNT_FIELD, OidcAccount};
 pub use cause_result::CauseResult;
+pub use checkpoint::{Fence, WorkerCheckpoint};
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 use kube::CustomResource;
 pub use plan::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, MAX_SUMMARY, buckets, timestamp};
@@ -61,9 +63,10 @@ use super::{Duration, Guard, Pace, ReplayOperation, TargetKind, Time, is_false, 
     doc = "One audited, throttled, loss-free replay of dead letters. It runs once.",
     validation = rules::OBJECT_NAME,
     printcolumn(name = "Phase", type_ = "string", json_path = r#".status.conditions[?(@.type=="Succeeded")].reason"#, description = "The phase of the replay"),
-    printcolumn(name = "Operation", type_ = "string", json_path = ".status.plan.operation", description = "Replay, SetAside or Discard"),
+    printcolumn(name = "Operation", type_ = "string", json_path = ".status.plan.operation", description = "Replay, SetAside, Discard or Undo"),
     printcolumn(name = "Selected", type_ = "integer", json_path = ".status.plan.matching", description = "Messages that the plan selects, before any limit"),
     printcolumn(name = "Moved", type_ = "integer", json_path = ".status.progress.replayed", description = "Messages replayed, set aside or deleted"),
+    printcolumn(name = "Waits-For", type_ = "string", json_path = ".status.waitsFor", description = "Why the replay moves no messages at present"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(name = "Edit", type_ = "boolean", json_path = ".status.plan.edit", priority = 1, description = "Whether the replay edits its messages"),
     printcolumn(name = "Pipeline", type_ = "string", json_path = ".spec.pipelineRef.name", priority = 1),
@@ -90,7 +93,7 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<ReplayFrom>,
 
-    /// Where messages move to. Default: the work queue.
+    /// Where messages move to. Default: the work queue, or with from.originals the dead-letter queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<ReplayTo>,
 
@@ -318,6 +321,7 @@ impl DlqReplaySpec {
     pub fn to(&self) -> ReplayTo {
         match &self.to {
             Some(ReplayTo::Edited(edit)) => edit.target(),
+            None if self.undone_replay().is_some() => ReplayTo::DeadLetter {},
             to => to.clone().unwrap_or(ReplayTo::WorkQueue {}),
         }
     }
@@ -330,12 +334,18 @@ impl DlqReplaySpec {
     /// The operation that follows from the target.
     pub fn operation(&self) -> ReplayOperation {
         match self.to().kind() {
-            TargetKind::WorkQueue | TargetKind::Origin | TargetKind::Queue | TargetKind::Exchange => {
+            Some(TargetKind::WorkQueue | TargetKind::Origin | TargetKind::Queue | TargetKind::Exchange) => {
                 ReplayOperation::Replay
             }
-            TargetKind::Quarantine | TargetKind::ParkingLot => ReplayOperation::SetAside,
-            TargetKind::Discard => ReplayOperation::Discard,
+            Some(TargetKind::Quarantine | TargetKind::ParkingLot) => ReplayOperation::SetAside,
+            Some(TargetKind::Discard) => ReplayOperation::Discard,
+            None => ReplayOperation::Undo,
         }
+    }
+
+    /// The name of the replay that this one undoes.
+    pub fn undone_replay(&self) -> Option<&str> {
+        if let Some(ReplayFrom::Originals(undone)) = &self.from { Some(&undone.of) } else { None }
     }
 }
 
@@ -373,6 +383,17 @@ pub enum ReplayFrom {
     /// A queue of dead letters that the pipeline's status.queues lists, including one that was removed
     /// from its spec.
     Queue(TargetQueue),
+    /// The kept originals of an earlier replay or discard. They move back to the dead-letter queue, which undoes it.
+    /// Leave out to.
+    Originals(UndoneReplay),
+}
+
+/// A replay or discard of the same pipeline.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+pub struct UndoneReplay {
+    /// The name of its DlqReplay, which need not exist any more.
+    #[schemars(length(min = 1, max = 63))]
+    pub of: String,
 }
 
 /// Where a replay moves messages to.
@@ -396,14 +417,17 @@ pub enum ReplayTo {
     /// approval.
     Discard {},
     /// Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's
-    /// replayPolicy.allowEdit. All users who can read this resource see these values. Not on NATS.
+    /// replayPolicy.allowEdit. All users who can read this resource see these values.
     Edited(ReplayEdit),
+    /// The pipeline's dead-letter queue. Only with from.originals, whose default it is.
+    DeadLetter {},
 }
 
 impl ReplayTo {
-    /// The kind of target, as a pipeline's `replayPolicy.allowedTargets` names it.
-    pub const fn kind(&self) -> TargetKind {
-        match self {
+    /// The kind of target, as a pipeline's `replayPolicy.allowedTargets` names it. Every pipeline allows an undo.
+    pub const fn kind(&self) -> Option<TargetKind> {
+        Some(match self {
+            Self::DeadLetter {} => return None,
             Self::WorkQueue {} => TargetKind::WorkQueue,
             Self::Origin {} => TargetKind::Origin,
             Self::Quarantine(_) => TargetKind::Quarantine,
@@ -417,7 +441,7 @@ impl ReplayTo {
                 Some(EditedTarget::Queue(_)) => TargetKind::Queue,
                 Some(EditedTarget::Exchange(_)) => TargetKind::Exchange,
             },
-        }
+        })
     }
 }
 

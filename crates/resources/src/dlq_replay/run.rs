@@ -7,6 +7,7 @@ mod other_work_queue;
 mod places;
 mod topics;
 
+use crate::ReplayTo;
 use kube::ResourceExt;
 use redrive_dead_letter::compatibility::CompatibilityRules;
 use redrive_dead_letter::framework::{FrameworkTable, is_retry_state_header};
@@ -93,7 +94,10 @@ impl DlqReplay {
     /// As [`Self::to_settings`], but a rate above the pipeline's limit is a problem.
     pub fn to_uncapped_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let spec = &self.spec.routed(&pipeline.spec);
-        let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
+        let mut checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
+        // The operator declares the parking lot for the first replay that needs it.
+        checked.spec.dead_letter.parking_lot |=
+            spec.to() == (ReplayTo::ParkingLot {}) && pipeline.spec.allows_parking_lot();
         let with_patch = |problems| match pipeline.missing_settings(&spec.policy_needs(pipeline)) {
             Some(missing) => InvalidRun::Forbidden { problems, missing: Box::new(missing) },
             None => InvalidRun::Replay(problems),
@@ -112,6 +116,10 @@ impl DlqReplay {
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
         settings.audit_key = pipeline.spec.audited_key();
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
+        pipeline
+            .spec
+            .choose_originals(&mut settings, &checked)
+            .map_err(|problem| InvalidRun::Replay(vec![problem]))?;
         pipeline.spec.adapt_to_topics(spec, &checked, &mut settings);
         pipeline.complete_settings(spec, &checked, &mut settings);
         Ok(settings)
@@ -121,6 +129,7 @@ impl DlqReplay {
 impl ReplayOperation {
     pub fn of(run: &RunSettings) -> Self {
         match run.target {
+            _ if run.undone_replay.is_some() => Self::Undo,
             replay::ReplayTarget::Discard => Self::Discard,
             _ if run.compatibility.only_stores => Self::SetAside,
             _ => Self::Replay,
@@ -139,10 +148,7 @@ impl DlqReplaySpec {
         policy: &ReplayPolicy,
     ) -> Result<RunSettings, Vec<Problem>> {
         let places = ReplayPlaces::of_pipeline(self, pipeline, listed, policy);
-        let mut settings = self.to_settings(name, places, policy, SettingNames::Fields)?;
-        originals::choose_originals_queue(&mut settings, self, pipeline, policy)
-            .map_err(|problem| vec![problem])?;
-        Ok(settings)
+        self.to_settings(name, places, policy, SettingNames::Fields)
     }
 
     /// The settings for the messages of `work_queue` in a queue without a pipeline, without the vhost. The worker keeps
@@ -165,6 +171,13 @@ impl DlqReplaySpec {
         let places = ReplayPlaces::without_pipeline(&self.to(), queue, work_queue, names, words);
         self.to_settings(name, places, &policy, names)
             .map_err(|problems| InvalidRun::WithoutPipeline { problems, names })
+    }
+
+    fn compatibility_rules(&self) -> CompatibilityRules {
+        CompatibilityRules {
+            only_stores: matches!(self.operation(), ReplayOperation::SetAside | ReplayOperation::Undo),
+            allows_incompatible: self.allow_incompatible,
+        }
     }
 
     fn to_settings(
@@ -211,10 +224,10 @@ impl DlqReplaySpec {
             external_dlq: places.external_dlq,
             rewriting,
             edit,
-            compatibility: CompatibilityRules {
-                only_stores: self.operation() == ReplayOperation::SetAside,
-                allows_incompatible: self.allow_incompatible,
-            },
+            originals: None,
+            kept_for: self.kept_for(),
+            undone_replay: self.undone_replay().map(|undone| format!("{}/{undone}", name.namespace)),
+            compatibility: self.compatibility_rules(),
             pace,
             is_adaptive: self.is_adaptive(),
             failure_time: Default::default(),
@@ -244,6 +257,20 @@ impl DlqReplaySpec {
         let immutable = Self { requester_account: None, ..immutable };
         // A struct of strings and numbers always serializes to JSON.
         serde_json::to_string(&immutable).unwrap_or_default()
+    }
+
+    /// What makes two replays of one name the same replay: the immutable fields, except those that only describe the
+    /// request or limit its time.
+    pub fn job(&self) -> String {
+        let job = Self {
+            justification: String::new(),
+            requested_by: None,
+            deadline: None,
+            plan_expires_after: None,
+            ttl_after_finished: None,
+            ..self.clone()
+        };
+        job.immutable()
     }
 
     fn recovery_schedule(&self, has_quarantine: bool) -> Option<RecoverySchedule> {

@@ -1,5 +1,6 @@
 //! The status of a replay. The replay worker owns `progress`, and the controller owns all other fields.
 
+use super::WorkerCheckpoint;
 use k8s_openapi::ByteString;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,11 @@ pub struct DlqReplayStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
+    /// Why the replay moves no messages at present, in a few words. The condition Succeeded has the details.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub waits_for: Option<String>,
+
     /// When the pipeline first accepted the replay. From then on the replay waits if the pipeline is not Ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
@@ -129,7 +135,7 @@ pub struct ReplayPlan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub framework_hash: Option<String>,
-    /// Replay, SetAside or Discard.
+    /// Replay, SetAside, Discard or Undo.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<ReplayOperation>,
     /// Whether the replay edits its messages.
@@ -348,17 +354,6 @@ pub struct HeaderBuckets {
     pub values: Vec<Bucket>,
 }
 
-/// The fence: the end marker of a replay. Messages that arrive later are not part of it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Fence {
-    /// Messages ready at the start.
-    pub count: i64,
-    /// The time of the start.
-    #[schemars(schema_with = "schema::moment")]
-    pub time: Time,
-}
-
 /// The progress of a replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -382,9 +377,6 @@ pub struct ReplayProgress {
     /// The result that the replay worker reports. The replay never starts again after that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome: Option<ProgressOutcome>,
-    /// The end marker of the replay.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fence: Option<Fence>,
     /// Messages read.
     pub examined: i64,
     /// Messages selected.
@@ -462,28 +454,27 @@ pub struct ReplayProgress {
     /// Messages that moved although the audit stream accepted no record of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unaudited: Option<i64>,
-    /// Why the audit stream accepted no records.
+    /// Why the audit stream or the API server accepted no records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub audit_error: Option<String>,
-    /// The audit records that no audit stream has accepted, compressed, up to 256 KiB. `redrive audit` prints
-    /// them.
+    /// The records in AuditRecordSets, which keep those that no audit stream has accepted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recorded: Option<i64>,
+
+    /// Only from earlier versions: audit records, compressed. `redrive audit` prints them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "audit_records")]
     pub audit_records: Option<ByteString>,
-    /// Messages in the target and its retry queues before the first message moved.
+
+    /// Messages that have moved although their originals could not be kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub target_depth_before: Option<i64>,
-    /// A compressed bit for each message of an exact plan, set if it has moved. A worker that continues the
-    /// replay needs it.
+    pub without_original: Option<i64>,
+
+    /// Why their originals could not be kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(schema_with = "moved_positions")]
-    pub moved_positions: Option<ByteString>,
-    /// The maximum number of messages that may have moved since the last checkpoint without being counted. A
-    /// worker that continues the replay needs this number.
-    pub under_way: i64,
-    /// The maximum number of messages that may have been published without being settled.
-    pub in_flight: i64,
+    #[schemars(length(max = 1_024))]
+    pub originals_error: Option<String>,
     /// Messages per second at present, with one decimal, such as "19.8".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
@@ -491,15 +482,14 @@ pub struct ReplayProgress {
     /// The remaining time at the current rate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub eta: Option<Duration>,
-    /// When these numbers were last saved.
+    /// What a worker needs in order to continue the replay. Its fields can change in any version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(schema_with = "schema::moment")]
-    pub last_checkpoint: Option<Time>,
-    /// When the worker last reported. It does so at least every 20 seconds, unless the replay is suspended. The operator
-    /// replaces a worker that is silent for a minute.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(schema_with = "schema::moment")]
-    pub heartbeat: Option<Time>,
+    pub checkpoint: Option<WorkerCheckpoint>,
+
+    /// The checkpoint as earlier versions have stored it. Read both with [`Self::checkpoint`].
+    #[serde(flatten)]
+    #[schemars(with = "super::checkpoint::ReleasedCheckpoint")]
+    pub released_checkpoint: WorkerCheckpoint,
 }
 
 /// The maximum size of `status.progress.auditRecords`, in bytes.
@@ -507,10 +497,6 @@ pub const MAX_AUDIT_BYTES: usize = 256 << 10;
 
 fn audit_records(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({"type": "string", "format": "byte", "maxLength": MAX_AUDIT_BYTES.div_ceil(3) * 4})
-}
-
-fn moved_positions(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-    schemars::json_schema!({"type": "string", "format": "byte", "maxLength": 20_000})
 }
 
 /// How a worker's run ended.

@@ -21,7 +21,7 @@ pub struct StoredFacts {
     /// On RabbitMQ and SQS: the routes that the plan has checked. The replay pauses before it takes another route.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub routes: Option<StoredRoutes>,
-    /// With replayPolicy.keepOriginals: where the originals are kept. The replay fails if that changes.
+    /// Where the originals are kept. The replay fails if that changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub originals: Option<StoredOriginals>,
     /// On NATS: the subject with which the consumer gets the messages. The replay fails if it changes.
@@ -98,16 +98,18 @@ pub struct StoredOriginals {
     /// How long each copy is kept. Absent if the queue is your own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Duration>,
+
+    /// Whether a message could be lost without its copy, so that the replay waits until the queue takes copies.
+    #[serde(default, rename = "required", skip_serializing_if = "is_false")]
+    pub is_required: bool,
 }
 
 impl StoredOriginals {
     /// `None` if the run keeps no originals in a queue.
-    pub fn of(run: &RunSettings) -> Option<Self> {
-        let retention = run.edit.as_ref()?.retention;
-        Some(Self {
-            queue: run.originals_queue()?.clone(),
-            retention: retention.map(|time| Duration::from_millis(millis(time).cast_signed())),
-        })
+    pub fn of(run: &RunSettings, is_required: bool) -> Option<Self> {
+        let place = run.originals.as_ref()?;
+        let retention = place.retention.map(|time| Duration::from_millis(millis(time).cast_signed()));
+        Some(Self { queue: place.queue.clone(), retention, is_required })
     }
 }
 

@@ -4,9 +4,12 @@
 //! and it has no owner. It is not in the category `redrive`, which the roles of earlier versions could then no longer list.
 
 mod recorded_selection;
+mod runs;
 #[cfg(test)]
 mod tests;
 
+use crate::HourlyMoves;
+use k8s_openapi::ByteString;
 use k8s_openapi::jiff::Timestamp;
 use kube::{CustomResource, ResourceExt};
 use schemars::JsonSchema;
@@ -16,9 +19,11 @@ use serde_json::{Value, json};
 use super::conditions::{ReplayReason, now};
 use super::{DlqReplay, ReplayOperation, RetryPipeline, Time, is_false, schema};
 
+pub use self::runs::RunHash;
+
 /// How many of the last replays are kept, and in addition, how many of those in which users have moved messages.
 const KEPT_REPLAYS: usize = 100;
-/// The maximum size of all records as JSON. The last [`KEPT_REPLAYS`] always fit, and etcd accepts 1.5 MiB.
+/// The maximum size of `replays` as JSON. The last [`KEPT_REPLAYS`] always fit, and etcd accepts 1.5 MiB.
 const MAX_BYTES: usize = 1 << 20;
 
 /// The maximum sizes of a record's strings as JSON. A justification without control characters is never cut.
@@ -43,6 +48,16 @@ pub struct ReplayHistorySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 200), extend("x-kubernetes-list-type" = "atomic"))]
     pub replays: Vec<FinishedReplay>,
+
+    /// The last 10,000 replays that must not run again: 8 bytes each, a hash of name and spec, the newest last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "runs::schema")]
+    pub runs: Option<ByteString>,
+
+    /// The messages that have moved without approval, for each hour, the newest last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 25), extend("x-kubernetes-list-type" = "atomic"))]
+    pub unapproved: Vec<HourlyMoves>,
 }
 
 /// One replay. That of a user is also recorded when it starts, because its finalizer can be removed before it ends.
@@ -62,7 +77,7 @@ pub struct FinishedReplay {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub finished: Option<Time>,
-    /// Replay, SetAside or Discard.
+    /// Replay, SetAside, Discard or Undo.
     pub operation: ReplayOperation,
     /// Whether it edited its messages. The values of the edit are not recorded.
     #[serde(default, rename = "edit", skip_serializing_if = "is_false")]
@@ -125,6 +140,15 @@ pub struct FinishedReplay {
     /// The audit records that the audit stream has confirmed; absent without a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audited: Option<i64>,
+
+    /// When its last original expires. Absent if it has kept none, or Redrive does not decide their retention.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub kept_until: Option<Time>,
+
+    /// The moved messages whose originals could not be kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_original: Option<i64>,
 }
 
 impl FinishedReplay {
@@ -142,6 +166,8 @@ impl FinishedReplay {
             stayed: summary.stayed,
             failed_again: summary.returned,
             audited: summary.audited,
+            kept_until: replay.originals_kept_until(),
+            without_original: replay.progress().and_then(|progress| progress.without_original),
             ..Self::at_start(replay, pipeline)
         })
     }
@@ -176,12 +202,28 @@ impl FinishedReplay {
             stayed: None,
             failed_again: None,
             audited: None,
+            kept_until: None,
+            without_original: None,
         }
     }
 
     /// The messages that have left their queue, or may have.
     pub fn removed(&self) -> i64 {
         self.moved.or(self.selected).unwrap_or_default() + self.uncounted.unwrap_or_default()
+    }
+
+    /// Whether it has taken messages out of their queue in a way that an undo can reverse.
+    pub fn is_undoable(&self) -> bool {
+        let has_expired = self.kept_until.as_ref().is_some_and(|time| *time < now());
+        matches!(self.operation, ReplayOperation::Replay | ReplayOperation::Discard)
+            && self.finished.is_some()
+            && self.removed() > self.without_original.unwrap_or_default()
+            && !has_expired
+    }
+
+    /// The name of the replay that it has undone.
+    pub fn undone_replay(&self) -> Option<&str> {
+        self.from["originals"]["of"].as_str()
     }
 
     /// The last time that is recorded.
@@ -196,6 +238,15 @@ impl FinishedReplay {
 }
 
 impl ReplayHistorySpec {
+    /// When the originals of `replay` expire, if they are behind originals that are kept longer. RabbitMQ then keeps them
+    /// until a read reaches them.
+    pub fn blocked_expiry(&self, replay: &FinishedReplay, now: Timestamp) -> Option<Timestamp> {
+        let expiry = replay.kept_until.as_ref()?.0;
+        let earlier = self.replays.iter().take_while(|other| other.uid != replay.uid);
+        let last = earlier.filter_map(|other| other.kept_until.as_ref()).max()?.0;
+        (last > expiry.max(now)).then_some(expiry)
+    }
+
     /// Whether it may have dropped replays.
     pub fn is_full(&self) -> bool {
         self.replays.len() >= KEPT_REPLAYS

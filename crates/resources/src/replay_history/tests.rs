@@ -41,8 +41,10 @@ fn end_replaces_the_start_and_is_never_replaced() {
 #[test]
 fn dropped_replay_does_not_return() {
     let old = FinishedReplay { finished: Some(Time(Timestamp::UNIX_EPOCH)), ..finished(0, 0, json!({})) };
-    let mut history =
-        ReplayHistorySpec { replays: (1..=100).map(|number| finished(number, 0, json!({}))).collect() };
+    let mut history = ReplayHistorySpec {
+        replays: (1..=100).map(|number| finished(number, 0, json!({}))).collect(),
+        ..Default::default()
+    };
     assert!(!history.add(old));
     assert_eq!(numbers(&history), Vec::from_iter(1..=100));
 }
@@ -62,7 +64,8 @@ fn last_hundred_of_the_largest_replays_fit() {
     assert_eq!(largest.select.as_ref().unwrap()["messageIds"], 50);
     assert!(KEPT_REPLAYS * stored_size(&json!(largest)) <= MAX_BYTES);
 
-    let mut history = ReplayHistorySpec { replays: vec![largest.clone(); KEPT_REPLAYS] };
+    let mut history =
+        ReplayHistorySpec { replays: vec![largest.clone(); KEPT_REPLAYS], ..Default::default() };
     let unmoved = FinishedReplay { moved: Some(0), ..largest };
     history.replays.extend(vec![unmoved.clone(); KEPT_REPLAYS]);
     history.add(FinishedReplay { uid: "1".to_owned(), ..unmoved });

@@ -121,14 +121,6 @@ impl Broker {
         }
     }
 
-    /// Whether a pipeline can have a queue for originals, which edits need.
-    pub fn keeps_originals(&self) -> bool {
-        match self.capabilities().kind {
-            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Sqs => true,
-            BrokerKind::Nats => false,
-        }
-    }
-
     pub fn role_arn(&self) -> Option<&str> {
         self.sqs()?.role_arn.as_deref()
     }
@@ -182,15 +174,6 @@ impl Broker {
 }
 
 impl RetryPipelineSpec {
-    pub(super) fn suggest_originals_queue(&self) -> String {
-        match self.broker.capabilities().kind {
-            BrokerKind::Sqs => format!("{:.70}-originals", self.dead_letter_name().trim_end_matches(".fifo")),
-            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => {
-                format!("{}.originals", self.source.queue.name)
-            }
-        }
-    }
-
     /// The violations of the rules for its broker. `written` is this spec as its file has it, without defaults.
     pub fn broker_violations(&self, written: &Value) -> Vec<Problem> {
         [self.kafka_violations(written), self.sqs_violations(written), self.nats_violations(written)].concat()

@@ -1,5 +1,8 @@
 //! The dead-letter queue and the quarantine queues.
 
+use crate::{ObjectKind, RetryPipeline, RetryPipelineSpec};
+use redrive_topology::names::EXTERNAL_PARKING_SUFFIX;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
@@ -68,10 +71,11 @@ pub struct DeadLetter {
     )]
     pub quarantine: Vec<Quarantine>,
 
-    /// Declare the queue "<name>.parking" for messages that users set aside, and for the originals of edits. With
-    /// ownership External its name is "{queue}.redrive.parking". Default false. Only on RabbitMQ.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub parking_lot: bool,
+    /// The queue "<name>.parking" for messages that users set aside. With ownership External its name is
+    /// "{queue}.redrive.parking". true declares it with the pipeline, and false forbids it. Default: it is declared when a
+    /// replay first needs it. Only on RabbitMQ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parking_lot: Option<bool>,
 }
 
 /// Who declares the dead-letter queue and the route to it.
@@ -100,4 +104,44 @@ pub struct Quarantine {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "schema::headers")]
     pub headers: BTreeMap<String, String>,
+}
+
+impl RetryPipelineSpec {
+    fn parking_lot(&self) -> Option<bool> {
+        self.dead_letter.as_ref()?.parking_lot
+    }
+
+    pub fn parking_lot_name(&self) -> String {
+        match self.declares_routing() {
+            true => format!("{}.parking", self.dead_letter_name()),
+            false => format!("{}{EXTERNAL_PARKING_SUFFIX}", self.source.queue.name),
+        }
+    }
+
+    pub fn has_parking_lot(&self) -> bool {
+        self.parking_lot() == Some(true)
+    }
+
+    /// Whether it has a parking lot, or gets one when a replay needs it.
+    pub fn allows_parking_lot(&self) -> bool {
+        self.broker.has_topology() && self.parking_lot() != Some(false)
+    }
+}
+
+impl RetryPipeline {
+    /// `spec`, with the parking lot if an earlier replay has had it declared.
+    pub fn with_declared_parking_lot<'a>(
+        &self,
+        mut spec: Cow<'a, RetryPipelineSpec>,
+    ) -> Cow<'a, RetryPipelineSpec> {
+        let entries = self.status.iter().flat_map(|status| &status.inventory);
+        let mut queues =
+            entries.filter(|entry| entry.kind == ObjectKind::Queue).flat_map(|entry| &entry.names);
+        if spec.parking_lot().is_none()
+            && queues.any(|name| name.ends_with(".parking") && *name == spec.parking_lot_name())
+        {
+            spec.to_mut().dead_letter.get_or_insert_default().parking_lot = Some(true);
+        }
+        spec
+    }
 }

@@ -12,7 +12,6 @@ use serde_json::Value;
 
 use super::super::schema;
 use super::{RetryPipelineSpec, TargetKind};
-use crate::rules::KEEP_ORIGINALS_NEEDS_QUEUE;
 
 /// The fields that apply, by their parent. A field that is no parent here applies with all its members.
 const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
@@ -106,12 +105,6 @@ impl ExternalRules {
             if has_other_target && written["replayPolicy"]["allowedTargets"].is_array() {
                 problems.push(problem("replayPolicy.allowedTargets", &self.invalid_target()));
             }
-            if policy.allow_edit && policy.originals_queue.is_none() {
-                problems.push(problem("replayPolicy", &self.needs_originals()));
-            }
-            if self.broker.kind == BrokerKind::Sqs && policy.retention_of_originals().is_some() {
-                problems.push(problem("replayPolicy", KEEP_ORIGINALS_NEEDS_QUEUE));
-            }
         }
         problems
     }
@@ -140,7 +133,7 @@ impl ExternalRules {
         if self.broker.has_collector { &["source"] } else { &["source", "deadLetter"] }
     }
 
-    fn policy_rules(&self) -> [(String, String); 3] {
+    fn policy_rules(&self) -> [(String, String); 2] {
         let is_external = |object| {
             format!("{} && self.{object}.ownership == 'External'", has(&format!("{object}.ownership")))
         };
@@ -150,13 +143,7 @@ impl ExternalRules {
             has("replayPolicy.allowedTargets"),
             serde_json::json!(targets(self.broker))
         );
-        let originals = "!has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || \
-            !(has(self.replayPolicy.allowEdit) && self.replayPolicy.allowEdit)";
-        [
-            (ownership, self.needs_external()),
-            (targets, self.invalid_target()),
-            (originals.to_owned(), self.needs_originals()),
-        ]
+        [(ownership, self.needs_external()), (targets, self.invalid_target())]
     }
 
     fn not_applicable(&self) -> String {
@@ -180,20 +167,6 @@ impl ExternalRules {
         let queue = if targets(self.broker).contains(&TargetKind::Queue) { ", Queue" } else { "" };
         format!(
             "on {product}, replayPolicy.allowedTargets can list only WorkQueue{queue} and Discard: remove the others"
-        )
-    }
-
-    fn needs_originals(&self) -> String {
-        let BrokerWords { product, queue, message, .. } = self.broker.words;
-        if self.broker.kind == BrokerKind::Nats {
-            return format!(
-                "a pipeline on {product} has no queue for the originals of edits: set replayPolicy.allowEdit to false, \
-                 and restore an edited export instead"
-            );
-        }
-        format!(
-            "edits need a {queue} for the original {message}s, and {product} has no parking lot: name an existing \
-             {queue} in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false"
         )
     }
 }

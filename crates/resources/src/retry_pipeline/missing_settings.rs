@@ -18,8 +18,6 @@ pub enum PolicyNeed {
     AllHeaders,
     Headers(Vec<String>),
     Edit,
-    /// A queue for originals other than the parking lot, because the edit reads the parking lot.
-    OriginalsQueue,
     Target(TargetKind),
     /// A name that `broker.sqs.replayTargets` lacks.
     ListedTarget(String),
@@ -86,39 +84,25 @@ impl RetryPipeline {
             .reduce(|first, second| format!("{first}; {second}"))
     }
 
-    fn possible_on_call_jobs(&self) -> impl Iterator<Item = (&'static str, &'static [PolicyNeed])> {
-        let can_edit = self.spec.broker.keeps_originals();
-        ON_CALL_JOBS.into_iter().filter(move |(_, needs)| can_edit || !needs.contains(&PolicyNeed::Edit))
-    }
-
     pub fn forbidden_on_call_jobs(&self) -> Vec<&'static str> {
-        let forbidden =
-            self.possible_on_call_jobs().filter(|(_, needs)| self.missing_settings(needs).is_some());
+        let forbidden = ON_CALL_JOBS.into_iter().filter(|(_, needs)| self.missing_settings(needs).is_some());
         forbidden.map(|(job, _)| job).collect()
     }
 
     /// Leaves out the jobs whose target the broker lacks.
     pub fn allowed_on_call_jobs(&self) -> Vec<&'static str> {
         let is_absent = |need: &PolicyNeed| matches!(need, PolicyNeed::Target(kind) if !self.spec.broker_has_target(*kind));
-        let jobs = self.possible_on_call_jobs().filter(|(_, needs)| !needs.iter().any(is_absent));
+        let jobs = ON_CALL_JOBS.into_iter().filter(|(_, needs)| !needs.iter().any(is_absent));
         jobs.filter(|(_, needs)| self.missing_settings(needs).is_none()).map(|(job, _)| job).collect()
-    }
-
-    /// The jobs that need an approval with the preset.
-    pub fn approved_on_call_jobs(&self) -> &'static str {
-        if self.spec.broker.keeps_originals() { "edit and discard" } else { "discard" }
     }
 
     /// The change that allows all everyday jobs.
     pub fn missing_on_call_settings(&self) -> Option<MissingSettings> {
-        let needs = Vec::from_iter(self.possible_on_call_jobs().flat_map(|(_, needs)| needs).cloned());
+        let needs = Vec::from_iter(ON_CALL_JOBS.into_iter().flat_map(|(_, needs)| needs).cloned());
         let mut missing = self.missing_settings(&needs)?;
         // A written policy can have fields that would override the preset, so its patch keeps the single fields.
-        if self.spec.replay_policy.is_none() && self.spec.dead_letter.is_none() {
-            missing.patch = Value::Null;
-        } else if self.spec.replay_policy.is_none() {
-            let originals = missing.queue_to_declare().map(|queue| json!({"originalsQueue": queue}));
-            missing.patch["spec"]["replayPolicy"] = originals.unwrap_or_default();
+        if self.spec.replay_policy.is_none() {
+            missing.patch["spec"]["replayPolicy"] = Value::Null;
         }
         missing.patch["spec"]["replayPolicy"]["preset"] = json!(ReplayPreset::OnCall);
         missing.allows_unapproved_edits = false;
@@ -126,13 +110,10 @@ impl RetryPipeline {
     }
 }
 
-/// Leaves out the targets that no setting can add. Without a parking lot, edits need a queue for their originals.
+/// Leaves out the targets that no setting can add.
 fn needs_on_broker(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Vec<PolicyNeed> {
     let mut needs = needs.to_vec();
     needs.retain(|need| !matches!(need, PolicyNeed::Target(kind) if !spec.broker_has_target(*kind)));
-    if needs.contains(&PolicyNeed::Edit) && !spec.broker_has_target(TargetKind::ParkingLot) {
-        needs.push(PolicyNeed::OriginalsQueue);
-    }
     needs
 }
 
@@ -153,9 +134,6 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
                 limits.allowed_targets.push(*kind);
                 set("allowedTargets", json!(limits.allowed_targets));
             }
-            PolicyNeed::OriginalsQueue if policy.originals_queue.is_none() => {
-                set("originalsQueue", json!(spec.suggest_originals_queue()));
-            }
             _ => {}
         }
     }
@@ -175,12 +153,7 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
             patch["broker"]["sqs"]["replayTargets"] = json!(targets);
         }
     }
-    let needs_parking_lot = needs.contains(&PolicyNeed::Target(TargetKind::ParkingLot))
-        || (needs.contains(&PolicyNeed::Edit) && policy.originals_queue.is_none());
-    let would_lose_parking_lot =
-        needs.contains(&PolicyNeed::OriginalsQueue) && spec.preset_needs_parking_lot();
-    let lacks_parking_lot = (needs_parking_lot && !spec.has_parking_lot()) || would_lose_parking_lot;
-    if lacks_parking_lot && spec.broker_has_target(TargetKind::ParkingLot) {
+    if needs.contains(&PolicyNeed::Target(TargetKind::ParkingLot)) && !spec.allows_parking_lot() {
         patch["deadLetter"]["parkingLot"] = json!(true);
     }
     patch
@@ -222,26 +195,17 @@ impl MissingSettings {
         format!("{} -n {}", self.command(), shell_word(&self.namespace))
     }
 
-    /// A queue that the patch names, and that the user has to declare.
-    pub fn queue_to_declare(&self) -> Option<&str> {
-        self.patch["spec"]["replayPolicy"]["originalsQueue"].as_str()
-    }
-
     pub fn approval_note(&self) -> Option<&'static str> {
         self.allows_unapproved_edits.then_some("With this patch, edits need no more approval than other replays; preset OnCall requires one for each edit.")
     }
 
     /// The text without the obstacle.
     pub fn describe_patch(&self) -> String {
-        let queue = self
-            .queue_to_declare()
-            .map(|queue| format!("Declare the durable queue {queue:?} for the originals. "));
         let key = self.patch["spec"]["messageKey"]["body"].as_str().map(|pointer| {
             format!("The patch assumes that the key is at {pointer} in the body: correct messageKey if it is nested or a header. ")
         });
         format!(
-            "{}{}{}`redrive check` lists all jobs that the pipeline forbids. This patch adds the settings that this job needs: {}",
-            queue.unwrap_or_default(),
+            "{}{}`redrive check` lists all jobs that the pipeline forbids. This patch adds the settings that this job needs: {}",
             key.unwrap_or_default(),
             self.approval_note().map(|note| format!("{note} ")).unwrap_or_default(),
             self.command_in_namespace()

@@ -74,12 +74,8 @@ pub struct CollectorStatus {
 impl<'de> Deserialize<'de> for RetryPipelineSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let fields = serde_json::Value::Object(serde_json::Map::deserialize(deserializer)?);
-        let has_allow_edit = !fields["replayPolicy"]["allowEdit"].is_null();
         // `remote = "Self"` derives an inherent function of this name.
         let mut spec = Self::deserialize(fields).map_err(de::Error::custom)?;
-        if let Some(policy) = spec.replay_policy.as_mut().filter(|_| !spec.broker.has_topology()) {
-            super::preset::limit_edits(policy, has_allow_edit);
-        }
         if let Some(nats) = spec.broker.nats() {
             spec.source.queue.name = format!("{}.{}", nats.stream, nats.consumer);
         }
@@ -150,7 +146,6 @@ mod tests {
     #[rstest]
     #[case(json!({"select": {"routingKeys": ["orders.created"]}, "allowFanout": true}), None)]
     #[case(json!({"to": {"queue": {"name": "ORDERS.shipping"}}}), Some("write workQueue or discard"))]
-    #[case(json!({"to": {"edited": {"removeHeaders": ["a"]}}}), Some("discard the originals"))]
     fn replay_is_refused_without_a_patch_if_it_does_not_apply(
         #[case] mut spec: Value,
         #[case] refusal: Option<&str>,

@@ -13,12 +13,14 @@ use super::{DeletionPolicy, RetryPipelineSpec};
 const RULES: ExternalRules = ExternalRules {
     member: "nats",
     broker: Capabilities::NATS,
-    further_fields: &[("", &["deletionPolicy"])],
+    further_fields: &[
+        ("", &["deletionPolicy"]),
+        ("replayPolicy.", &["originalsMaxBytes", "originalsRetention"]),
+    ],
     excluded_fields: &[
         "source.queue",
         "deadLetter.name",
         "deadLetter.ownership",
-        "replayPolicy.keepOriginals",
         "replayPolicy.originalsQueue",
     ],
 };

@@ -7,31 +7,21 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::{Map, Value, json};
 
-use super::{ALL_HEADERS, DEFAULT_TARGETS, ReplayPolicy, RetryPipelineSpec, TargetKind};
+use super::{ALL_HEADERS, ReplayPolicy};
 
 /// A set of defaults for the other fields of a replay policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ReplayPreset {
-    /// Allows search, export, edit and discard.
+    /// Allows search, export and edit.
     OnCall,
 }
 
 fn add_on_call_defaults(fields: &mut Map<String, Value>) {
-    let targets = [DEFAULT_TARGETS.as_slice(), &[TargetKind::Discard]].concat();
-    fields.entry("allowedTargets").or_insert(json!(targets));
     fields.entry("allowEdit").or_insert(json!(true));
     fields.entry("allowBody").or_insert(json!(true));
     // Headers can be as confidential as the body.
     if fields["allowBody"] == true {
         fields.entry("visibleHeaders").or_insert(json!([ALL_HEADERS]));
-    }
-}
-
-/// On a broker without a parking lot, the preset allows edits only if the policy names a queue for their originals.
-/// `is_written` tells whether the manifest sets `allowEdit` itself.
-pub(super) fn limit_edits(policy: &mut ReplayPolicy, is_written: bool) {
-    if policy.preset.is_some() && policy.originals_queue.is_none() && !is_written {
-        policy.allow_edit = false;
     }
 }
 
@@ -67,18 +57,6 @@ impl ReplayPolicy {
     }
 }
 
-impl RetryPipelineSpec {
-    pub fn has_parking_lot(&self) -> bool {
-        self.dead_letter.as_ref().is_some_and(|dlq| dlq.parking_lot) || self.preset_needs_parking_lot()
-    }
-
-    /// Whether the originals of the preset's edits have no other queue. Admission then refuses `parkingLot: false`.
-    pub fn preset_needs_parking_lot(&self) -> bool {
-        let policy = self.replay_policy.as_ref().filter(|policy| policy.preset.is_some());
-        policy.is_some_and(|policy| policy.allow_edit && policy.originals_queue.is_none())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use rstest::rstest;
@@ -94,7 +72,6 @@ mod tests {
     fn preset_sets_only_its_documented_fields() {
         let expected = json!({
             "preset": "OnCall", "allowBody": true, "allowEdit": true, "visibleHeaders": ["*"],
-            "allowedTargets": ["WorkQueue", "Quarantine", "ParkingLot", "Discard"],
         });
         assert_eq!(json!(on_call(json!({}))), expected);
     }

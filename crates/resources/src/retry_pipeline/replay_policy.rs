@@ -1,5 +1,7 @@
 //! Limits for every replay of a pipeline.
 
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::nats::format::ORIGINALS_QUEUE_SUFFIX;
 use redrive_topology::names;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,9 +18,11 @@ const DEFAULT_MAX_RATE: i32 = 100;
 /// The default of `originalsRetention`.
 const DEFAULT_RETENTION: Duration = Duration::from_millis(7 * 24 * 3_600_000);
 
+/// The default of `originalsMaxBytes`.
+const DEFAULT_ORIGINALS_BYTES: u64 = 256 << 20;
 /// The default of `allowedTargets`.
-pub(super) const DEFAULT_TARGETS: [TargetKind; 3] =
-    [TargetKind::WorkQueue, TargetKind::Quarantine, TargetKind::ParkingLot];
+const DEFAULT_TARGETS: [TargetKind; 4] =
+    [TargetKind::WorkQueue, TargetKind::Quarantine, TargetKind::ParkingLot, TargetKind::Discard];
 
 /// The entry of `visibleHeaders` that stands for all headers.
 pub(super) const ALL_HEADERS: &str = "*";
@@ -44,9 +48,8 @@ fn trace_url(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 #[serde(rename_all = "camelCase", remote = "Self")]
 #[schemars(rename = "ReplayPolicy")]
 pub struct ReplayPolicy {
-    /// OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking
-    /// lot for the originals of edits. On Kafka and SQS it allows edits only with originalsQueue, and on NATS never.
-    /// Another user must approve each edit and discard. Fields that you set override it. Default: none.
+    /// OnCall allows search, export and edit: it shows bodies and all headers. Another user must approve each edit.
+    /// Fields that you set override it. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preset: Option<ReplayPreset>,
 
@@ -66,8 +69,8 @@ pub struct ReplayPolicy {
     #[schemars(range(min = 1, max = 100_000))]
     pub max_rate: Option<i32>,
 
-    /// The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot. Kafka and SQS have
-    /// only WorkQueue, Queue and Discard; NATS only WorkQueue and Discard.
+    /// The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot, Discard. Another user
+    /// must approve each discard. Kafka and SQS have only WorkQueue, Queue and Discard; NATS only WorkQueue and Discard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 7), extend("x-kubernetes-list-type" = "set"))]
     pub allowed_targets: Option<Vec<TargetKind>>,
@@ -82,28 +85,33 @@ pub struct ReplayPolicy {
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_body: bool,
 
-    /// Whether replays may change headers, and with allowBody also bodies. Needs deadLetter.parkingLot or
-    /// originalsQueue. Default false. Not on NATS.
+    /// Whether replays may change headers, and with allowBody also bodies. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_edit: bool,
 
-    /// Whether every replay and discard, including those of recovery, first keeps a copy of each message, from which a
-    /// discard can be undone. On RabbitMQ the operator declares a queue for the copies, unless originalsQueue names one.
-    /// Kafka needs no copy, and SQS needs originalsQueue. Default false. Not on NATS.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub keep_originals: bool,
+    /// Whether every replay and discard, including those of recovery, first keeps a copy of each message, from which it
+    /// can be undone. With false, a discard erases its messages. The original of an edit is kept in any case, and
+    /// Kafka's dead-letter topic keeps all. Default true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_originals: Option<bool>,
 
-    /// An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed
-    /// and discarded messages. They never expire there. Default on RabbitMQ: the parking lot for edits, and otherwise
-    /// QUEUE.redrive.originals. Not on NATS.
+    /// An existing, durable queue for the originals, in which Redrive lets none of them expire. Default:
+    /// on RabbitMQ QUEUE.redrive.originals, which the operator declares; on SQS DLQ-originals, which you create. Not on
+    /// NATS, where the operator declares a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::own_name")]
     pub originals_queue: Option<String>,
 
-    /// How long QUEUE.redrive.originals keeps each copy, 1s to 3650d. A change applies to later copies. Needs
-    /// keepOriginals without originalsQueue. Default 7d. Only on RabbitMQ.
+    /// How long each original is kept, 1s to 3650d. A change applies to later copies. Default 7d. Only on RabbitMQ and
+    /// NATS, and not with originalsQueue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub originals_retention: Option<Duration>,
+
+    /// The maximum size of all originals, with their headers. Replays leave a quarter to discards and edits. Default
+    /// 268435456 (256 MiB). Only on RabbitMQ and NATS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub originals_max_bytes: Option<i64>,
 
     /// Whether every replay, including those of recovery, writes all of Redrive's headers as strings, for consumers
     /// that accept no other type. Default false. Only on RabbitMQ.
@@ -138,7 +146,7 @@ pub struct ReplayPolicy {
     )]
     pub audit_headers: Vec<String>,
 
-    /// BestEffort (default): records go to standard output, and to the audit stream if there is one.
+    /// BestEffort (default): records go to the audit stream if there is one, and otherwise to AuditRecordSets.
     /// Required: without a durable audit stream nothing is replayed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audit: Option<AuditLevel>,
@@ -150,22 +158,42 @@ pub struct ReplayPolicy {
 }
 
 impl RetryPipelineSpec {
-    /// The queue with the originals, other than the parking lot.
+    /// The queue that has or would get the originals. `None` if the dead-letter topic keeps them, or the name would be
+    /// too long.
     pub fn originals_queue(&self) -> Option<String> {
-        let policy = self.replay_policy.as_ref()?;
-        let is_declared = policy.retention_of_originals().is_some() && self.broker.has_topology();
-        policy
-            .originals_queue
-            .clone()
-            .or_else(|| is_declared.then(|| names::originals_queue(&self.source.queue.name)))
+        if let Some(named) = self.replay_policy.as_ref().and_then(|policy| policy.originals_queue.clone()) {
+            return Some(named);
+        }
+        let dlq = self.dead_letter_name();
+        match self.broker.capabilities().kind {
+            BrokerKind::RabbitMq => Some(names::originals_queue(&self.source.queue.name))
+                .filter(|name| name.len() <= names::MAX_NAME_BYTES),
+            BrokerKind::Kafka => None,
+            BrokerKind::Sqs => Some(match dlq.strip_suffix(".fifo") {
+                Some(stem) => format!("{stem:.65}-originals.fifo"),
+                None => format!("{dlq:.70}-originals"),
+            }),
+            BrokerKind::Nats => Some(format!("{dlq}{ORIGINALS_QUEUE_SUFFIX}")),
+        }
+    }
+
+    /// Whether any replay of the pipeline may keep a copy.
+    pub fn uses_originals_queue(&self) -> bool {
+        self.replay_policy.as_ref().is_none_or(|policy| policy.keeps_originals() || policy.allow_edit)
     }
 }
 
 impl ReplayPolicy {
-    /// Set if the policy keeps originals, and names no queue for them.
-    pub fn retention_of_originals(&self) -> Option<Duration> {
-        (self.keep_originals && self.originals_queue.is_none())
-            .then(|| self.originals_retention.unwrap_or(DEFAULT_RETENTION))
+    pub fn keeps_originals(&self) -> bool {
+        self.keep_originals.unwrap_or(true)
+    }
+
+    pub fn originals_retention(&self) -> Duration {
+        self.originals_retention.unwrap_or(DEFAULT_RETENTION)
+    }
+
+    pub fn originals_max_bytes(&self) -> u64 {
+        self.originals_max_bytes.map_or(DEFAULT_ORIGINALS_BYTES, i64::unsigned_abs)
     }
 
     /// The headers that the console and the commands may show, or `None` for all.
@@ -229,7 +257,7 @@ pub enum TargetKind {
 /// Whether a replay needs a durable audit record of each moved message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum AuditLevel {
-    /// Without an audit stream the records of messages are deleted with the DlqReplay.
+    /// Messages move even if no audit stream accepts their records.
     #[default]
     BestEffort,
     /// Without a durable record nothing moves.

@@ -43,7 +43,7 @@ impl RetryPipeline {
 
     /// The spec with the type of the work queue that the operator has found.
     pub fn resolved_spec(&self) -> Cow<'_, RetryPipelineSpec> {
-        self.spec.with_source_type(self.recorded_source_type())
+        self.with_declared_parking_lot(self.spec.with_source_type(self.recorded_source_type()))
     }
 }
 

@@ -85,15 +85,6 @@ pub struct RetryPipelineStatus {
     #[schemars(length(max = 64))]
     pub inventory_uid: Option<String>,
 
-    /// When this resource first took over the objects of another one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub taken_over: Option<Time>,
-
-    /// The UID of the resource whose objects were taken over.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64))]
-    pub taken_over_from: Option<String>,
-
     /// A hash of the annotation `redrive.dev/take-over`, recorded after the takeover. The annotation then has
     /// no further effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -156,18 +147,31 @@ pub struct RetryPipelineStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stretched_poll_interval: Option<Duration>,
 
-    /// The last 50 replays of this pipeline, the newest last.
+    /// Only from earlier versions: when this resource first took over the objects of another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_over: Option<Time>,
+
+    /// Only from earlier versions: the UID of the resource whose objects were taken over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub taken_over_from: Option<String>,
+
+    /// When the last replay by a user has ended. The ReplayHistory with the pipeline's name lists the replays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_replay: Option<Time>,
+
+    /// Only from earlier versions: the last 50 replays before the upgrade, the newest last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50), extend("x-kubernetes-list-type" = "atomic"))]
     pub replays: Vec<ReplayRecord>,
 
-    /// Up to 1,000 earlier replays: 8 bytes each, a hash of name and immutable spec, the newest
+    /// Only from earlier versions: up to 1,000 further replays, 8 bytes each, a hash of name and immutable spec, the newest
     /// last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "earlier_replays")]
     pub earlier_replays: Option<ByteString>,
 
-    /// Messages that those earlier replays have moved without approval, for each hour, the newest last.
+    /// Only from earlier versions: the messages that those replays have moved without approval, for each hour, the newest last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 25), extend("x-kubernetes-list-type" = "atomic"))]
     pub earlier_unapproved: Option<Vec<HourlyMoves>>,

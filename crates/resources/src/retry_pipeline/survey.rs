@@ -74,8 +74,8 @@ impl RetryPipeline {
 
     /// The time of the last replay, by a user or by recovery.
     pub fn last_replay_time(&self) -> Option<&Time> {
-        let last_replay = self.status.as_ref().and_then(|status| status.replays.last());
+        let last_replay = self.status.as_ref().and_then(|status| status.last_replay.as_ref());
         let last_attempt = self.recovery_status().and_then(|status| status.last_attempt.as_ref());
-        last_replay.map(|replay| &replay.finished).max(last_attempt)
+        last_replay.max(last_attempt)
     }
 }

@@ -57,7 +57,8 @@ impl RetryPipelineSpec {
             dead_letter: dead_letter(self),
             settings: self.topology_settings(),
             merge_policy: self.merge_policy,
-            keeps_originals: self.originals_queue() == Some(originals_queue(&self.source.queue.name)),
+            keeps_originals: self.uses_originals_queue()
+                && self.originals_queue() == Some(originals_queue(&self.source.queue.name)),
             has_recent_errors: self.recent_errors,
         }
     }

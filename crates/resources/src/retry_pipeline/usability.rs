@@ -142,7 +142,7 @@ mod tests {
     #[case(RABBITMQ, "PolicyShadowed", json!({"metadata": {"generation": 2}}))]
     #[case(RABBITMQ, "Blocked", json!({"status": {"brokerAddressHash": null}}))]
     #[case(RABBITMQ, "ArgumentMismatch", json!({"spec": {"deadLetter": {"name": "payroll"}}}))]
-    #[case(RABBITMQ, "ArgumentMismatch", json!({"spec": {"replayPolicy": {"preset": "OnCall"}}}))]
+    #[case(RABBITMQ, "ArgumentMismatch", json!({"spec": {"deadLetter": {"parkingLot": true}}}))]
     #[case(KAFKA, "LedgerReplaced", json!({}))]
     #[case(NATS, "Blocked", json!({"status": {"collector": null}}))]
     fn pipeline_without_proven_access_is_unusable(

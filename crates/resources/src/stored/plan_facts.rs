@@ -92,7 +92,7 @@ fn reported_queues(plan: &ReplayPlan, codes: [FindingCode; 2]) -> Vec<String> {
 fn read_originals(message: &str) -> Option<StoredOriginals> {
     let parts = ORIGINALS_KEPT.captures(message)?;
     let retention = parts.get(2).map(|time| time.as_str().parse()).transpose().ok()?;
-    Some(StoredOriginals { queue: unescape(&parts[1]), retention })
+    Some(StoredOriginals { queue: unescape(&parts[1]), retention, is_required: false })
 }
 
 fn read_subject(message: &str) -> Option<StoredSubject> {

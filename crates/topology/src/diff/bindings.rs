@@ -7,7 +7,6 @@ use super::super::generations::is_routing_stage;
 use super::super::model::{Args, Binding, Destination, ObjectKey};
 use super::super::names::OWNER_EXCHANGE;
 use super::super::ownership::{RecordState, marker_ownership};
-use super::super::routes::self_binding;
 use super::super::spec::Mode;
 use super::super::uses;
 use super::{ComparisonInput, DiffBuilder};
@@ -162,9 +161,13 @@ impl DiffBuilder<'_> {
             let found = found.filter(|binding| !self.is_return(binding) && binding.source != divert);
             extra.extend(found.map(|found| (Stage::Unbind, found.clone())));
         }
-        // A replay adds this binding if a policy gives its exchange an alternate exchange.
-        let by_replay = self.context.pipeline.names().replays().map(|exchange| self_binding(&exchange));
-        extra.retain(|(_, found)| Some(found) != by_replay.as_ref());
+        // Replays bind their exchange to itself: against an alternate exchange, and to record that they have run.
+        let replays = self.context.pipeline.names().replays();
+        let is_by_replay = |found: &Binding| {
+            Some(&found.source) == replays.as_ref()
+                && found.destination == Destination::Exchange(found.source.clone())
+        };
+        extra.retain(|(_, found)| !is_by_replay(found));
         extra
     }
 

@@ -6,7 +6,7 @@ use super::super::comparison::ComparisonInput;
 use super::super::desired::{Desired, QueuePurpose};
 use super::super::mismatch::mismatches_in_role;
 use super::super::model::{Arg, Binding, BindingSpec, Destination, ObjectKey, Policy};
-use super::super::names::{OWNER_EXCHANGE, exact_pattern, originals_queue, replay_lock};
+use super::super::names::{OWNER_EXCHANGE, exact_pattern, originals_exchange, originals_queue, replay_lock};
 use super::super::observed::Observed;
 use super::super::ownership::{
     Inventory, MarkerOwnership, RecordState, adopted_marker, is_marked, marker, marker_ownership, markers_of,
@@ -285,13 +285,17 @@ impl Obsolete<'_> {
     /// to it, and holds the lock of the queue that it reads.
     fn may_keep_originals(&self, object: &Destination) -> bool {
         let ComparisonInput { pipeline, observed, inventory, .. } = *self.context;
+        let own_exchange = originals_exchange(object.name());
+        let is_foreign = |binding: &Binding| {
+            binding.source != OWNER_EXCHANGE && Some(&binding.source) != own_exchange.as_ref()
+        };
         let recorded = inventory.keys().filter(|key| matches!(key, ObjectKey::Queue(_)));
         let mut readable = (recorded.map(|key| key.name().to_owned()))
             .chain(pipeline.claimed_queues())
             .chain([pipeline.dlq.clone()])
             .chain(pipeline.additional_dlqs());
         observed.queues.get(object.name()).is_some_and(|found| !found.totals.proven_empty())
-            || observed.bindings_to(object).any(|binding| binding.source != OWNER_EXCHANGE)
+            || observed.bindings_to(object).any(is_foreign)
             || readable.any(|queue| observed.queues.contains_key(&replay_lock(&queue)))
     }
 

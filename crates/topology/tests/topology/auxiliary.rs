@@ -50,10 +50,10 @@ fn applied(spec: &PipelineSpec) -> Lab {
 
 /// Answers a replay's request as the operator does, and returns the change list.
 fn request_originals(lab: &mut Lab, spec: &PipelineSpec) -> ChangeList {
-    let pipeline = Pipeline { is_originals_queue_requested: true, ..checked(spec) };
+    let pipeline = Pipeline { requested_queue: Some(ORIGINALS.to_owned()), ..checked(spec) };
     let reduced = lab.compare(&pipeline, |input| {
         let mut diff = diff(input);
-        diff.keep_only_originals_queue(input);
+        diff.keep_only_requested_queue(input);
         diff
     });
     lab.inventory = reduced.intended(&lab.inventory);

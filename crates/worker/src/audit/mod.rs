@@ -4,13 +4,14 @@
 //! A record never holds a body, and of the headers only those that the pipeline lists. Fields are
 //! only ever added within a version of the schema; docs/reference/audit-records.md describes it.
 
+mod batches;
 mod growing_archive;
 mod record;
-mod status_log;
+mod record_sets;
 mod trail;
 
+pub use batches::stored_records;
 pub use growing_archive::GrowingArchive;
 pub use record::{AuditRecord, AuditSubject, AuditedResource, AuditedResult};
-pub(crate) use status_log::StatusLog;
-pub use status_log::stored_records;
+pub use record_sets::{records_of_set, to_set_lines};
 pub use trail::{AuditFile, AuditTrail, Recorded, read_stream};

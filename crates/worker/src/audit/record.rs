@@ -1,5 +1,6 @@
 //! The content of one audit record.
 
+use redrive_dead_letter::message::fingerprint::Fingerprint;
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
@@ -47,6 +48,8 @@ pub enum AuditedResult {
     SetAside,
     /// It was deleted.
     Discarded,
+    /// An undo or a restore has made it a dead letter again.
+    Restored,
 }
 
 /// The fields that all records of a run share.
@@ -106,6 +109,9 @@ pub struct AuditRecord<Subject = AuditSubject> {
     pub outcome: AuditedResult,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edit: Option<EditRecord>,
+    /// In the record of a restore: a hash of the line of its file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<String>,
     /// When the record was made, after the broker's confirm.
     pub time: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -121,6 +127,7 @@ impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
             target.0.is_empty() && Some(&target.1) == about.replay_limit_queue.as_ref()
         };
         let outcome = match &entry.target {
+            _ if about.operation == ReplayOperation::Undo => AuditedResult::Restored,
             None => AuditedResult::Discarded,
             Some(_) if about.operation == ReplayOperation::SetAside => AuditedResult::SetAside,
             Some(target) if to_limit(target) => AuditedResult::Quarantined,
@@ -142,9 +149,40 @@ impl<Subject: Borrow<AuditSubject>> AuditRecord<Subject> {
             target: entry.target.clone().map(place),
             outcome,
             edit: entry.edit.clone(),
+            line: None,
             time: entry.time.to_whole_millis().to_string(),
             headers: about.headers.iter().filter_map(kept).collect(),
             about: subject,
+        }
+    }
+}
+
+impl<'a> AuditRecord<&'a AuditSubject> {
+    /// The record of a message that was restored from the `line` of a file, in which it has this fingerprint.
+    pub fn of_restore(
+        about: &'a AuditSubject,
+        message_id: Option<String>,
+        fingerprint: Fingerprint,
+        line: Option<String>,
+        time: Timestamp,
+    ) -> Self {
+        Self {
+            version: VERSION,
+            about,
+            message_id,
+            fingerprint: Some(fingerprint.to_string()),
+            replay_id: None,
+            previous_replay_id: None,
+            key: None,
+            error_type: None,
+            failed: None,
+            origin: AuditedRoute::default(),
+            target: Some(AuditedRoute { exchange: String::new(), routing_key: about.queue.clone() }),
+            outcome: AuditedResult::Restored,
+            edit: None,
+            line,
+            time: time.to_whole_millis().to_string(),
+            headers: BTreeMap::new(),
         }
     }
 }

@@ -140,7 +140,7 @@ impl AuditTrail {
             Ok(()) => Ok(Recorded::InStream),
             Err(error) if self.required => Err(error.into()),
             Err(error) => {
-                tracing::warn!(%error, "the audit stream accepts no records; they are kept in the status of the replay");
+                tracing::warn!(%error, "the audit stream accepts no records; they are kept in AuditRecordSets");
                 Ok(Recorded::Refused(error))
             }
         }

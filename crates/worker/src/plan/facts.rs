@@ -1,6 +1,7 @@
 //! The facts that a plan stores for its worker.
 
 use redrive_brokers::interface::PlanFacts;
+use redrive_dead_letter::kept::KeptOperation;
 use redrive_replay::exits::TargetExit;
 use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::plan::PlannedReplay;
@@ -18,6 +19,7 @@ pub(super) fn collect_facts(
     checked: &PlanFacts,
     exits: Option<&[TargetExit]>,
     unmatched: &UnmatchedNames,
+    may_lose_messages: bool,
 ) -> StoredFacts {
     let PlannedReplay { routes, findings, summary, .. } = planned;
     let has_note =
@@ -27,7 +29,10 @@ pub(super) fn collect_facts(
     StoredFacts {
         routes: exits
             .and_then(|exits| StoredRoutes::new(PlannedRoutes::new(routes.clone(), exits, findings))),
-        originals: StoredOriginals::of(run).filter(|_| has_note(FindingCode::OriginalsKept)),
+        originals: StoredOriginals::of(
+            run,
+            may_lose_messages || run.kept_for.operation != KeptOperation::Replay,
+        ),
         subject: checked.subject.as_ref().map(Into::into),
         groups_digest: None,
         unmatched: unmatched.names().take(MAX_PLAN_ITEMS).map(|name| cut(name, MAX_PLAN_VALUE)).collect(),

@@ -1,13 +1,12 @@
 //! The findings that the hash of a plan leaves out, and that no broker words itself.
 
-use redrive_dead_letter::capabilities::Capabilities;
-use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
+use redrive_replay::originals::describe_problem;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::settings::KeptReason;
 use redrive_replay::settings::setting_names::{NamedSetting, SettingNames};
-use redrive_replay::settings::{KeptReason, ReplayTarget};
 use redrive_resources::{ReplayOperation, ReplayPlan, StoredOriginals};
 use redrive_topology::finding::{Finding, Severity};
 use redrive_topology::finding_code::FindingCode;
@@ -72,52 +71,22 @@ pub(super) fn insert_by_severity(findings: &mut Vec<Finding>, finding: Finding) 
     findings.insert(position.unwrap_or(findings.len()), finding);
 }
 
-/// Names the queue that keeps the originals. The finding is an error if that queue may lose them. `routes` are the
-/// queues that the target reaches, and `problem` is the broker's.
-pub(crate) fn check_originals(
-    run: &RunSettings,
-    routes: &[String],
-    problem: Option<&str>,
-    words: BrokerWords,
-) -> Option<Finding> {
-    let originals = StoredOriginals::of(run)?;
-    let queue = &originals.queue;
-    let is_target = routes
-        .contains(queue)
-        .then(|| format!("is also the target: correct {}", run.names.full_name(NamedSetting::TO)));
-    Some(match problem.or(is_target.as_deref()) {
-        Some(why) => Finding::error(
-            FindingCode::OriginalsQueue,
-            format!("the {} for the originals, {queue:?}, {why}", words.queue),
-        ),
-        None if run.edits_messages() => Finding::info(
-            FindingCode::Edit,
-            format!("the {} are edited, and {queue:?} keeps their originals", words.messages),
-        ),
-        None => Finding::info(FindingCode::OriginalsKept, describe_kept_originals(&originals, words)),
-    })
+/// Names the queue that keeps the originals of an edit. The finding is an error if the target reaches that queue.
+pub(crate) fn check_originals(run: &RunSettings, routes: &[String], words: BrokerWords) -> Option<Finding> {
+    if let Some(place) = run.originals.as_ref().filter(|place| routes.contains(&place.queue)) {
+        let problem = format!("is also the target: correct {}", run.names.full_name(NamedSetting::TO));
+        return Some(Finding::error(FindingCode::OriginalsQueue, describe_problem(place, &problem)));
+    }
+    // Without a cluster, the archive has them.
+    let queue = run.originals_queue().or((run.names == SettingNames::Fields).then_some(&run.from))?;
+    let message = format!("the {} are edited, and {queue:?} keeps their originals", words.messages);
+    run.edits_messages().then(|| Finding::info(FindingCode::Edit, message))
 }
 
-fn describe_kept_originals(originals: &StoredOriginals, words: BrokerWords) -> String {
-    let StoredOriginals { queue, retention } = originals;
+pub fn describe_kept_originals(originals: &StoredOriginals, words: BrokerWords) -> String {
+    let StoredOriginals { queue, retention, .. } = originals;
     let retention = retention.map(|time| format!(" for {}", formatting::duration(time.as_millis())));
     format!("{queue:?} keeps the originals of the {}{}", words.messages, retention.unwrap_or_default())
-}
-
-/// An archive keeps the messages of a discard without a cluster, and a ledger only hides them.
-pub fn check_discard(run: &RunSettings, broker: Capabilities) -> Option<Finding> {
-    let remedy = match broker.kind {
-        BrokerKind::RabbitMq => "set replayPolicy.keepOriginals, or export them first",
-        BrokerKind::Sqs => "set replayPolicy.keepOriginals and originalsQueue, or export them first",
-        BrokerKind::Nats => "export them first",
-        BrokerKind::Kafka => return None,
-    };
-    let message = format!(
-        "the {} are deleted permanently, and no copy is kept from which to undo that: to keep one, {remedy}",
-        broker.words.messages
-    );
-    (run.target == ReplayTarget::Discard && run.originals_queue().is_none())
-        .then(|| Finding::warning(FindingCode::NoCopyKept, message))
 }
 
 /// Why the run must end: its plan names a queue for the originals that the pipeline no longer uses.
@@ -127,7 +96,7 @@ pub(crate) fn check_planned_originals(
     words: BrokerWords,
 ) -> Option<String> {
     let planned = shown.facts().originals.clone()?;
-    let changed = match StoredOriginals::of(run) {
+    let changed = match StoredOriginals::of(run, planned.is_required) {
         Some(current) if current == planned => return None,
         Some(current) if current.queue == planned.queue => "originalsRetention",
         Some(_) => "originalsQueue",

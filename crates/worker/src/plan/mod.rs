@@ -4,6 +4,7 @@ mod facts;
 mod failing_causes;
 pub(super) mod findings;
 mod keys;
+mod undo;
 mod worker_plan;
 
 use std::collections::HashSet;
@@ -37,13 +38,14 @@ use tokio_util::sync::CancellationToken;
 
 use self::facts::collect_facts;
 use self::failing_causes::check_failing_causes;
-pub use self::findings::check_discard;
+pub use self::findings::describe_kept_originals;
 use self::findings::{
     add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_deadline,
     check_ordered_groups, check_originals, estimated_depth_finding,
 };
 pub use self::keys::needs_key_records;
 use self::keys::{add_key_findings, key_findings, revise_compacted_target, to_planned_keys};
+pub use self::undo::find_excluded_originals;
 pub use self::worker_plan::WorkerPlan;
 use super::clock;
 use super::keys::{KeyRecordRead, scan_in_key_order};
@@ -182,17 +184,18 @@ pub async fn complete_plan(
     }
     let unmatched = counted.as_ref().map(|counted| counted.counter.unmatched()).unwrap_or_default();
     findings.splice(..0, unmatched.findings(&run.moved_before, planned.in_queue == 0, words));
-    findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
+    findings.splice(..0, check_originals(run, routes, words));
     // A log that seeks reads only the named records, and those that arrive later.
     let to_read = queue.ready().unwrap_or(u64::MAX).min(planned.in_queue);
     findings.splice(..0, check_adaptive_reach(run, to_read, words));
     findings.extend(failing);
     findings.extend(queue.is_depth_estimated().then(|| estimated_depth_finding(words)));
-    let facts = collect_facts(run, &planned, check.facts(), found.exits.as_deref(), &unmatched);
+    let exits = found.exits.as_deref();
+    let facts = collect_facts(run, &planned, check.facts(), exits, &unmatched, found.may_lose_messages);
     planned.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
-    planned
-        .findings
-        .extend(found.routing_key_problem.map(|why| Finding::warning(FindingCode::RoutingKeyReplaced, why)));
+    let replaced =
+        found.routing_key_problem.map(|why| Finding::warning(FindingCode::RoutingKeyReplaced, why));
+    planned.findings.extend(replaced);
     let mut shown = ReplayPlan {
         settings_hash: Some(settings_hash(run)),
         framework_hash: run.frameworks.custom_hash(),
@@ -242,7 +245,7 @@ fn is_shown(code: FindingCode, run: &RunSettings) -> bool {
         // These replays start a consumer, instead of waiting for one.
         FindingCode::TargetNoConsumers => run.criteria.recovery.is_none() && !run.wakes_consumers,
         // A discard writes no ids.
-        FindingCode::CollidingIds => run.target != ReplayTarget::Discard,
+        FindingCode::CollidingIds => run.target != ReplayTarget::Discard && run.undone_replay.is_none(),
         _ => true,
     }
 }
@@ -308,5 +311,6 @@ pub fn build_classifier(
         .with_compatibility(run.compatibility)
         .ending_at(run.planned.end_offsets.clone())
         .with_recovery(run.recovery.clone())
-        .with_edit(run.edit.clone()))
+        .with_edit(run.edit.clone())
+        .with_originals(run.originals.clone(), run.kept_for.clone()))
 }

@@ -116,7 +116,7 @@ pub(crate) fn account(
     progress: &mut ReplayProgress,
 ) {
     let mut missing = (planned - progress.moved() - by_reason.values().sum::<i64>()).max(0);
-    let uncounted = missing.min(progress.under_way).min((limit - progress.moved()).max(0));
+    let uncounted = missing.min(progress.checkpoint().under_way).min((limit - progress.moved()).max(0));
     missing -= uncounted;
     if let Some(reason) = unseen {
         *by_reason.entry(reason).or_default() += std::mem::take(&mut missing);
@@ -156,13 +156,9 @@ mod tests {
         #[case] stayed: &[(StayReason, i64)],
         #[case] missing: (Option<i64>, Option<i64>),
     ) {
-        let mut progress = ReplayProgress {
-            replayed: 3,
-            quarantined: 1,
-            unroutable: 1,
-            under_way,
-            ..ReplayProgress::default()
-        };
+        let mut progress =
+            ReplayProgress { replayed: 3, quarantined: 1, unroutable: 1, ..ReplayProgress::default() };
+        progress.checkpoint_mut().under_way = under_way;
         account(
             10,
             9,

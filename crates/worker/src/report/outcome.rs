@@ -101,11 +101,11 @@ pub(crate) fn with_counts(
         .returned
         .map(|count| format!("; {bound}{count} had failed again by then"))
         .unwrap_or_default();
-    if progress.fence.is_none() {
+    if progress.checkpoint().fence.is_none() {
         return ended;
     }
     let ended = ended.with(&(counts(plan, progress) + &returned));
-    let has_moved = progress.moved() + progress.under_way > 0;
+    let has_moved = progress.moved() + progress.checkpoint().under_way > 0;
     if plan.shown.moves_groups() && has_moved { ended.with(MAY_BE_SPLIT) } else { ended }
 }
 
@@ -127,7 +127,11 @@ pub(crate) fn at_end(
         let is_uncertain = plan.shown.cut_off.is_none()
             || progress.max_duplicates() > 0
             || plan.shown.keys.is_some() && !plan.run.outdated.selects_all();
-        let shrunk = progress.fence.as_ref().map_or(0, |fence| (plan.shown.in_queue - fence.count).max(0));
+        let shrunk = progress
+            .checkpoint()
+            .fence
+            .as_ref()
+            .map_or(0, |fence| (plan.shown.in_queue - fence.count).max(0));
         let proven = if is_uncertain { shrunk + progress.disappeared.unwrap_or_default() } else { i64::MAX };
         progress.disappeared = Some((shortfall - refused).min(proven)).filter(|count| *count > 0);
     }
@@ -152,7 +156,7 @@ fn is_leased(plan: &WorkerPlan) -> bool {
 
 /// As [`at_end`] for whole groups, of which the plan has seen only the first messages.
 fn at_end_of_groups(ended: &ReplayOutcome, plan: &WorkerPlan, progress: &ReplayProgress) -> ProgressOutcome {
-    let possibly_moved = progress.moved() + progress.under_way;
+    let possibly_moved = progress.moved() + progress.checkpoint().under_way;
     let refused = progress.failed + progress.skipped;
     let missing = plan.total() - possibly_moved - refused;
     let counts = counts(plan, progress);
@@ -210,7 +214,7 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     ];
     let clauses = stayed.chain(others).filter(|(count, _)| *count > 0);
     let replayed = progress.replayed;
-    let first = match progress.under_way {
+    let first = match progress.checkpoint().under_way {
         _ if !plan.shown.moves_groups() => {
             format!("{replayed} of {planned} planned {} were {moved}", words.messages)
         }

@@ -11,16 +11,12 @@ use redrive_resources::{ByteString, ProgressOutcome, ReplayProgress};
 use tokio::time::Instant;
 
 use super::state::{Conclusion, StatusPlan, WorkerState};
-use crate::audit::{AuditRecord, StatusLog};
+use crate::audit::AuditRecord;
 use crate::store::{ReplayStore, StoreError};
 use crate::transfer::SharedChecklist;
 
 /// The age of the last write after which changes are written without a checkpoint.
 const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
-/// The interval for writes that change only counts, once the audit records exceed [`LARGE_RECORDS`] and make each write
-/// expensive.
-const LARGE_WRITE_INTERVAL: Duration = Duration::from_secs(6);
-const LARGE_RECORDS: usize = 64 << 10;
 
 /// The progress that a worker has to report, and what it has already reported.
 pub(crate) struct Progress {
@@ -28,7 +24,10 @@ pub(crate) struct Progress {
     checklist: Option<SharedChecklist>,
     plan: StatusPlan,
     state: Mutex<WorkerState>,
-    records: Mutex<StatusLog>,
+    /// The records that the next write passes to the store.
+    records: Mutex<Vec<AuditRecord>>,
+    /// Only from earlier versions: the records that the status has.
+    released_records: Option<ByteString>,
     transfer: OnceLock<Arc<dyn Transfer>>,
     written: tokio::sync::Mutex<WrittenProgress>,
 }
@@ -52,9 +51,8 @@ impl Progress {
         Self {
             store,
             checklist,
-            records: Mutex::new(StatusLog::new(
-                progress.audit_records.as_ref().map_or(&[], |stored| &stored.0),
-            )),
+            records: Mutex::default(),
+            released_records: progress.audit_records.clone(),
             state: Mutex::new(WorkerState::from_status(&progress, &plan)),
             plan,
             transfer: OnceLock::new(),
@@ -101,21 +99,14 @@ impl Progress {
     }
 
     /// Adds audit records to the next write.
-    pub(crate) fn keep_records(&self, records: &[AuditRecord]) {
-        let mut log = self.records.lock();
-        records.iter().for_each(|record| log.add(record));
+    pub(crate) fn keep_records(&self, records: Vec<AuditRecord>) {
+        self.records.lock().extend(records);
     }
 
     /// Writes the progress if it has changed and the write interval has passed.
     pub(crate) async fn write_if_changed(&self) -> Result<(), StoreError> {
         let mut written = self.written.lock().await;
-        let can_wait = written.progress.as_ref().is_some_and(|last| {
-            last.audit_records.as_ref().is_some_and(|records| records.0.len() > LARGE_RECORDS) && {
-                let current = self.to_status();
-                (current.stage(), &current.message) == (last.stage(), &last.message)
-            }
-        });
-        if written.at.elapsed() < if can_wait { LARGE_WRITE_INTERVAL } else { WRITE_INTERVAL } {
+        if written.at.elapsed() < WRITE_INTERVAL {
             return Ok(());
         }
         self.write(&mut written).await
@@ -138,14 +129,35 @@ impl Progress {
         self.write_now().await
     }
 
+    async fn save_records(&self) -> Result<(), StoreError> {
+        let records = std::mem::take(&mut *self.records.lock());
+        if records.is_empty() {
+            return Ok(());
+        }
+        match self.store.save_records(&records).await {
+            Ok(None) => self.update(|state| *state.audit.recorded.get_or_insert(0) += records.len() as i64),
+            Ok(Some(why)) => self.update(|state| state.audit.error = Some(shortened(why))),
+            Err(error) => {
+                self.records.lock().splice(..0, records);
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
     async fn write(&self, written: &mut WrittenProgress) -> Result<(), StoreError> {
         let mut progress = self.to_status();
         self.explain_outage(&mut progress);
-        // Read after the counts, so that each counted message has its record.
-        progress.audit_records = self.records.lock().bytes().map(ByteString);
-        let checklist =
-            self.checklist.as_ref().filter(|_| progress.fence.is_some() && progress.outcome.is_none());
-        progress.moved_positions = checklist.map(|checklist| {
+        // After the counts are read, so that each counted message has its record.
+        self.save_records().await?;
+        let audit = self.update(|state| state.audit.clone());
+        (progress.recorded, progress.audit_error) = (audit.recorded, audit.error);
+        progress.audit_records.clone_from(&self.released_records);
+        let checklist = self
+            .checklist
+            .as_ref()
+            .filter(|_| progress.checkpoint().fence.is_some() && progress.outcome.is_none());
+        progress.checkpoint_mut().moved_positions = checklist.map(|checklist| {
             let checklist = checklist.lock();
             let moved = checklist.count_moved();
             written.checklist.take_if(|(earlier, _)| *earlier != moved);

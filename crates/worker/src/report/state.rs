@@ -7,6 +7,7 @@ use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::policy::PolicyFindings;
 use redrive_replay::run::{PartActivity, PartState};
 use redrive_replay::settings::RunFence;
+use redrive_resources::WorkerCheckpoint;
 use redrive_resources::conditions::{cut, shortened};
 use redrive_resources::{
     CauseCount, CauseResult, ProgressOutcome, ReplayProgress, StageFields, StayedMessages, Time,
@@ -26,6 +27,7 @@ pub(crate) struct StatusPlan {
 pub(crate) struct WorkerState {
     pub part: PartState,
     pub audit: AuditCounts,
+    pub unkept: UnkeptOriginals,
     /// The exits that this worker and earlier ones have seen.
     pub exits: UnverifiedExits,
     pub target_depth_before: Option<i64>,
@@ -38,7 +40,32 @@ pub(crate) struct WorkerState {
 pub(crate) struct AuditCounts {
     pub audited: Option<i64>,
     pub unaudited: Option<i64>,
+    pub recorded: Option<i64>,
     pub error: Option<String>,
+}
+
+/// The messages that have moved without a copy.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UnkeptOriginals {
+    by_earlier_workers: i64,
+    own: i64,
+    why: Option<String>,
+}
+
+impl UnkeptOriginals {
+    pub(crate) fn set(&mut self, own: u64, why: Option<String>) {
+        self.own = to_number(own);
+        self.why = why.map(shortened).or(self.why.take());
+    }
+
+    fn count(&self) -> Option<i64> {
+        Some(self.by_earlier_workers + self.own).filter(|count| *count > 0)
+    }
+
+    /// A part of the result.
+    pub(crate) fn describe(&self) -> Option<String> {
+        Some(format!("{} can't be undone, because {}", self.count()?, self.why.as_ref()?))
+    }
 }
 
 /// What the reads after the last pass have found.
@@ -80,14 +107,20 @@ impl WorkerState {
             audit: AuditCounts {
                 audited: saved.audited,
                 unaudited: saved.unaudited,
+                recorded: saved.recorded,
                 error: saved.audit_error.clone(),
+            },
+            unkept: UnkeptOriginals {
+                by_earlier_workers: saved.without_original.unwrap_or_default(),
+                own: 0,
+                why: saved.originals_error.clone(),
             },
             exits: UnverifiedExits {
                 causes: saved.unverified_exits.iter().cloned().collect(),
                 dropped: saved.dropping_exit.clone(),
             },
-            target_depth_before: saved.target_depth_before,
-            last_checkpoint: saved.last_checkpoint.clone(),
+            target_depth_before: saved.checkpoint().target_depth_before,
+            last_checkpoint: saved.checkpoint().last_checkpoint.clone(),
             conclusion: Conclusion {
                 stayed: saved.stayed_because.clone(),
                 outdated: count(saved.replayed_outdated),
@@ -97,7 +130,7 @@ impl WorkerState {
         }
     }
 
-    /// Without the audit records and the positions of the moved messages.
+    /// Without the positions of the moved messages.
     pub(super) fn to_status(&self, plan: &StatusPlan) -> ReplayProgress {
         let Self { part, audit, exits, conclusion, .. } = self;
         let positive = |count: u64| (count > 0).then(|| to_number(count));
@@ -112,8 +145,9 @@ impl WorkerState {
             audited: audit.audited,
             unaudited: audit.unaudited,
             audit_error: audit.error.clone(),
-            target_depth_before: self.target_depth_before,
-            last_checkpoint: self.last_checkpoint.clone(),
+            recorded: audit.recorded,
+            without_original: self.unkept.count(),
+            originals_error: self.unkept.why.clone(),
             stayed_because: conclusion.stayed.clone(),
             causes: match conclusion.causes.is_empty() {
                 true => to_moved_causes(&plan.causes, &part.replayed_by_cause),
@@ -122,6 +156,8 @@ impl WorkerState {
             outcome: self.outcome.clone(),
             ..part.checkpoint.as_ref().map(from_checkpoint).unwrap_or_default()
         };
+        status.checkpoint_mut().target_depth_before = self.target_depth_before;
+        status.checkpoint_mut().last_checkpoint.clone_from(&self.last_checkpoint);
         status.duplicates_possible += to_number(conclusion.leftovers);
         status.disappeared = conclusion.disappeared.unwrap_or(status.disappeared);
         if conclusion.has_no_routes {
@@ -163,10 +199,16 @@ fn from_checkpoint(
     Checkpoint { fence, counts, started, under_way, in_flight }: &Checkpoint,
 ) -> ReplayProgress {
     ReplayProgress {
-        fence: Some(redrive_resources::Fence { count: to_number(fence.count), time: to_time(fence.time) }),
+        checkpoint: Some(WorkerCheckpoint {
+            fence: Some(redrive_resources::Fence {
+                count: to_number(fence.count),
+                time: to_time(fence.time),
+            }),
+            under_way: to_number(*under_way),
+            in_flight: to_number(*in_flight),
+            ..WorkerCheckpoint::default()
+        }),
         started: started.map(to_time),
-        under_way: to_number(*under_way),
-        in_flight: to_number(*in_flight),
         examined: to_number(counts.examined),
         matched: to_number(counts.matched),
         replayed: to_number(counts.replayed),
@@ -187,7 +229,7 @@ fn from_checkpoint(
 
 /// The checkpoint of an earlier worker of the same run.
 fn to_checkpoint(progress: &ReplayProgress) -> Option<Checkpoint> {
-    let fence = progress.fence.as_ref()?;
+    let fence = progress.checkpoint().fence.as_ref()?;
     let fence = RunFence::at(fence.count.max(0).unsigned_abs(), fence.time.0);
     let number = |value: i64| value.max(0).unsigned_abs();
     let counts = Counts {
@@ -206,8 +248,8 @@ fn to_checkpoint(progress: &ReplayProgress) -> Option<Checkpoint> {
         disappeared: number(progress.disappeared.unwrap_or_default()),
     };
     let started = progress.started.as_ref().map(|time| time.0);
-    let under_way = number(progress.under_way);
-    let in_flight = number(progress.in_flight);
+    let under_way = number(progress.checkpoint().under_way);
+    let in_flight = number(progress.checkpoint().in_flight);
     Some(Checkpoint { fence, counts, started, under_way, in_flight })
 }
 

@@ -43,6 +43,9 @@ impl Worker {
         }
         let outcome = self.with_leftovers(with_unverified_moves(outcome, state, verdict.as_ref()));
         let mut outcome = self.with_overwritten(outcome);
+        if let Some(note) = self.progress.update(|state| state.unkept.describe()) {
+            outcome = outcome.with(&note);
+        }
         if let Some(end) = requested.filter(|_| check.is_some_and(|check| check.is_cut_short)) {
             outcome = without_success(outcome, end.reason);
         }

@@ -125,7 +125,7 @@ impl ReplayTask {
             depth_at_plan: parts[0].facts().depth_at_plan,
             planned: parts.iter().map(|part| part.facts().planned).sum(),
             requeued: if keeps_order { requeued } else { 0 },
-            originals_queue: run.originals_queue().cloned(),
+
             broker: broker.capabilities().kind,
         }
     }

@@ -39,8 +39,12 @@ impl<'a> RunWorkers<'a> {
             takes_turns: parts.len() > 1 || task.plan.run.is_adaptive,
             audited: Some(AuditedFields::of(&task.effective_settings())),
             journal: Some(journal),
+            keeper: task.discovered.keeper.as_ref(),
         };
         let driven = drive(self.to_run(parts, options), transfer, &self, self.steering()).await;
+        if let Some(keeper) = &task.discovered.keeper {
+            keeper.close().await;
+        }
         for worker in self.0 {
             Box::pin(worker.task.read_last_records(&worker.stop)).await;
         }
@@ -51,8 +55,14 @@ impl<'a> RunWorkers<'a> {
     pub(super) async fn end(self, parts: Vec<Part>, outcome: ReplayOutcome) -> DrivenRun {
         let run = self.to_run(parts, EngineOptions::default()).ended_with(outcome);
         let queue = self.first().task.plan.run.from.clone();
-        let transfer =
-            RunTransfer { parts: Vec::new(), queue, takes_turns: false, audited: None, journal: None };
+        let transfer = RunTransfer {
+            parts: Vec::new(),
+            queue,
+            takes_turns: false,
+            audited: None,
+            journal: None,
+            keeper: None,
+        };
         drive(run, transfer, &self, self.steering()).await
     }
 

@@ -20,7 +20,7 @@ impl TransferJournal for RunJournal<'_> {
             let more = |before: Option<i64>| Some(before.unwrap_or_default().saturating_add(count));
             let (records, recorded) = self.trail.record(&entries).await?;
             if !matches!(recorded, Recorded::InStream) {
-                self.progress.keep_records(&records);
+                self.progress.keep_records(records);
             }
             match recorded {
                 Recorded::InStream => {

@@ -7,7 +7,6 @@ use redrive_replay::nats::target::DeliveredSubject;
 use redrive_resources::conditions::cut;
 use redrive_resources::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
 use redrive_topology::finding::Finding;
-use redrive_topology::finding_code::FindingCode;
 
 use crate::plan::WorkerPlan;
 use crate::plan::findings::{check_originals, check_planned_originals};
@@ -18,7 +17,7 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
     let facts = transfer.facts();
     let dropping_exit = || {
         let exits = transfer.exits()?.current();
-        Some(exits.dropping().filter(|exit| exit.code != FindingCode::OriginalsQueue)?.refusal())
+        Some(exits.dropping()?.refusal())
     };
     facts
         .refusal
@@ -56,8 +55,7 @@ fn skips_messages(plan: &WorkerPlan) -> bool {
 /// Why the originals may be lost. This also ends a run that has started.
 pub(super) fn refuse_originals(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
     let words = plan.broker.capabilities().words;
-    let facts = transfer.facts();
-    let finding = check_originals(&plan.run, &facts.routes, facts.originals_problem, words);
+    let finding = check_originals(&plan.run, &transfer.facts().routes, words);
     let error = finding.filter(Finding::is_error).map(|finding| finding.message);
     error.or_else(|| check_planned_originals(&plan.run, &plan.shown, words))
 }

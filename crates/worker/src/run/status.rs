@@ -1,5 +1,6 @@
 //! Passes what a run reports, and what its worker sees in addition, to the worker's state.
 
+use crate::transfer::OriginalsKeeper;
 use std::time::Duration;
 
 use redrive_brokers::interface::ExitWatch;
@@ -18,12 +19,20 @@ impl Worker {
         if let Some(why) = part.activity.why.as_mut().filter(|_| part.findings.next_test.is_some()) {
             why.extend(self.task.returns.causes().describe().map(|causes| format!("; {causes}")));
         }
+        let originals = self.task.discovered.keeper.as_ref().map(OriginalsKeeper::report).unwrap_or_default();
+        // The engine knows only that a publish was refused.
+        if let Some(why) =
+            part.activity.why.as_mut().filter(|_| self.supervision.controls.borrow().pause.is_none())
+        {
+            originals.obstacle.iter().for_each(|obstacle| why.clone_from(obstacle));
+        }
         let replayed = |part: &PartState| part.checkpoint.as_ref().map_or(0, |last| last.counts.replayed);
         let has_moved_more = self.progress.update(|state| {
             // The reason for which an earlier attempt has failed stays until this attempt has connected.
             if part.activity.stage == ReplayStage::Connecting {
                 part.activity = state.part.activity.clone();
             }
+            state.unkept.set(originals.skipped, originals.skip_reason);
             log_change(&state.part.activity, &part.activity);
             let before = std::mem::replace(&mut state.part, part);
             replayed(&state.part) > replayed(&before)

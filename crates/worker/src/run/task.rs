@@ -1,5 +1,6 @@
 //! What a worker knows about its broker, its queues and its messages.
 
+use crate::transfer::OriginalsKeeper;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +36,8 @@ pub(super) struct ReplayTask {
 #[derive(Default)]
 pub(super) struct DiscoveredFacts {
     pub(super) transfer: Option<Arc<dyn Transfer>>,
+    /// Set if the run keeps originals.
+    pub(super) keeper: Option<OriginalsKeeper>,
     /// Since when the ledger has recorded replays. Only an automatic replay needs it.
     pub(super) ledger_start: Option<Timestamp>,
     /// Set if the run must keep the order of keys, or know which records are outdated.
@@ -47,9 +50,10 @@ impl ReplayTask {
     pub(super) fn new(plan: WorkerPlan, saved: &ReplayProgress) -> Self {
         let plan = plan.bound();
         let WorkerPlan { run, shown, messages, .. } = &plan;
-        let moved = saved.moved_positions.as_ref().map_or(&[][..], |moved| &moved.0);
+        let moved = saved.checkpoint().moved_positions.as_ref().map_or(&[][..], |moved| &moved.0);
         let checklist = messages.as_ref().map(|all| {
-            PlanChecklist::new(all, run.limits.messages, moved).after_crash(saved.under_way.unsigned_abs())
+            PlanChecklist::new(all, run.limits.messages, moved)
+                .after_crash(saved.checkpoint().under_way.unsigned_abs())
         });
         let work_queue = &run.rewriting.work_queue;
         let mut draining = BTreeSet::from_iter(shown.routes.clone());
@@ -98,7 +102,7 @@ impl ReplayTask {
 
     /// The queues in which moved messages can be dead letters again.
     pub(super) fn failure_queues(&self) -> Vec<String> {
-        let can_fail = self.plan.run.target != ReplayTarget::Discard;
+        let can_fail = self.plan.run.target != ReplayTarget::Discard && self.plan.run.undone_replay.is_none();
         let queues = self.plan.run.failure_queues.iter();
         queues.filter(|queue| can_fail && !self.draining.contains(*queue)).cloned().collect()
     }
@@ -206,6 +210,8 @@ impl ReplayTask {
         self.returns.criteria.queues = transfer.facts().queues.clone();
         self.returns.transfer = Some(transfer.clone());
         self.discovered.transfer = Some(transfer.clone());
+        self.discovered.keeper =
+            OriginalsKeeper::new(&self.plan.run, self.plan.broker.clone(), transfer.clone());
         if let Some(exits) = transfer.exits().filter(|_| needs_duplicate_room(&self.plan, &*transfer)) {
             exits.reserve_duplicate_room();
         }

@@ -2,8 +2,8 @@
 
 mod leased;
 
+use redrive_brokers::interface::AppendedMessage;
 use std::cell::LazyCell;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use redrive_brokers::interface::{Delivered, PendingPublish, Transfer};
@@ -38,8 +38,10 @@ pub(super) struct MessageContent {
     pub(super) position: Option<PlanPosition>,
     /// Its id, if it is a record.
     pub(super) record: Option<RecordPosition>,
-    /// The message to publish; `None` for a discard that keeps no original, and while the publish is in flight.
+    /// The message to publish; `None` for a discard, and while the publish is in flight.
     pub(super) outgoing: Option<Arc<PendingPublish>>,
+    /// Its copy for the queue of originals, until that is stored.
+    pub(super) copy: Option<Box<AppendedMessage>>,
     /// The message as it was read, without its body.
     pub(super) original: Arc<Message>,
     pub(super) past: AuditedPast,
@@ -247,10 +249,16 @@ impl Classification {
         match self.parts[part].classifier.classify(message, fence) {
             MessageDecision::Leave(why) => leave(why),
             _ if is_above_limit => leave(KeptReason::NotSelected),
-            MessageDecision::Discard => match self.prepare_discard(content) {
-                Some((action, content)) => classified(action, Some(content)),
-                None => leave(KeptReason::Unmovable),
-            },
+            MessageDecision::Discard => {
+                match self.parts[part].classifier.take_edit().and_then(|edit| edit.original) {
+                    // For the engine this is a publish, so that it waits until the original is stored.
+                    Some(original) => {
+                        let content = MessageContent { copy: Some(to_copy(original)), ..content };
+                        classified(MessageAction::Publish { over_limit: false }, Some(content))
+                    }
+                    None => classified(MessageAction::Discard, Some(content)),
+                }
+            }
             MessageDecision::Publish { message, over_limit } => {
                 self.watch_exits(part, &message, over_limit);
                 let edit = self.parts[part].classifier.take_edit();
@@ -268,18 +276,7 @@ impl Classification {
         }
     }
 
-    /// A discard that keeps an original is a publish for the engine, which thus waits for the confirm. `None` if the
-    /// original can't be published.
-    fn prepare_discard(&mut self, content: MessageContent) -> Option<(MessageAction, MessageContent)> {
-        let Some(original) = self.parts[content.part].classifier.take_edit().and_then(|edit| edit.original)
-        else {
-            return Some((MessageAction::Discard, content));
-        };
-        let outgoing = Some(self.pack_original(original)?);
-        Some((MessageAction::Publish { over_limit: false }, MessageContent { outgoing, ..content }))
-    }
-
-    /// `None` if the message or its original can't be published.
+    /// `None` if the message can't be published.
     fn add_outgoing(
         &self,
         mut content: MessageContent,
@@ -287,11 +284,9 @@ impl Classification {
         edit: Option<AppliedEdit>,
     ) -> Option<MessageContent> {
         content.target = Some((message.exchange.clone(), message.routing_key.clone()));
-        let mut outgoing = self.pack(message)?;
+        let outgoing = self.pack(message)?;
         if let Some(AppliedEdit { original, changes }) = edit {
-            if let Some(original) = original {
-                outgoing.original = Some(self.pack_original(original)?);
-            }
+            content.copy = original.map(to_copy);
             if let Some(changes) = changes {
                 content.return_key = Some(ReturnKey::of(&changes.edited));
                 content.edit = Some(Box::new(changes.record));
@@ -309,13 +304,7 @@ impl Classification {
     /// `None` also without a replay id, by which a broker matches its answer to the message.
     fn pack(&self, message: Outgoing) -> Option<PendingPublish> {
         let replay_id = message.properties.header(header::ID).and_then(HeaderValue::as_text)?.to_owned();
-        self.transfer.can_publish(&message).then(|| PendingPublish {
-            message,
-            replay_id,
-            original: None,
-            is_original: false,
-            is_kept: AtomicBool::new(false),
-        })
+        self.transfer.can_publish(&message).then_some(PendingPublish { message, replay_id })
     }
 
     /// The exits of the target depend on the routing keys and the sizes of its messages.
@@ -326,10 +315,10 @@ impl Classification {
             None => {}
         }
     }
+}
 
-    fn pack_original(&self, original: Outgoing) -> Option<Arc<PendingPublish>> {
-        Some(Arc::new(PendingPublish { is_original: true, ..self.pack(original)? }))
-    }
+fn to_copy(Outgoing { origin, properties, body, .. }: Outgoing) -> Box<AppendedMessage> {
+    Box::new(AppendedMessage { origin, properties, body })
 }
 
 /// Unlike the position of a message, this is the same in each pass.

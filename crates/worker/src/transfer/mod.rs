@@ -11,6 +11,7 @@ mod driver;
 mod host;
 mod journal;
 mod opening;
+mod originals;
 mod part;
 mod returns;
 
@@ -29,6 +30,7 @@ pub(crate) use self::checklist::UnmovedMessages;
 use self::driver::Driver;
 pub use self::host::{RunHost, SurveyFindings};
 pub use self::journal::{JournalError, MovedMessage, TransferJournal};
+pub use self::originals::{OriginalsKeeper, OriginalsReport};
 pub(crate) use self::part::PlannedCauses;
 pub use self::part::TransferPart;
 pub use self::returns::{ReturnTracker, left_in_queue};
@@ -44,6 +46,8 @@ pub struct RunTransfer<'a> {
     /// If set, the journal gets only these fields of each message.
     pub audited: Option<AuditedFields>,
     pub journal: Option<&'a dyn TransferJournal>,
+    /// Set if the classifiers make copies of the messages.
+    pub keeper: Option<&'a OriginalsKeeper>,
 }
 
 /// How a worker steers its run.

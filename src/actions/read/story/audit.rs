@@ -1,5 +1,8 @@
-//! The places in a cluster: the pipeline's `DlqReplay`s, and their audit records in statuses and in the audit stream.
+//! The places in a cluster: the pipeline's `DlqReplay`s, and their audit records in `AuditRecordSet`s, statuses and the audit stream.
 
+use crate::actions::replay::audit::read_record_sets;
+use redrive_resources::annotations::RECORDS_OF_PIPELINE;
+use std::collections::HashMap;
 use std::time::Instant;
 
 use kube::ResourceExt;
@@ -16,6 +19,9 @@ use super::{SharedCollector, StorySearch, TIME_LIMIT, describe_time_limit};
 use crate::actions::access::list;
 use crate::actions::access::readable_queue::ReadableQueue;
 use crate::actions::error::ActionError;
+
+/// By the UID of a replay.
+type RecordCounts = HashMap<String, i64>;
 
 /// Why a search does not read the audit stream.
 #[derive(Debug, thiserror::Error)]
@@ -79,17 +85,19 @@ impl StorySearch<'_> {
                 false
             }
         };
-        self.add_deleted_replays(&replays, has_stream, collector).await;
+        let recorded = self.search_record_sets(collector).await;
+        self.add_deleted_replays(&replays, has_stream, &recorded, collector).await;
         let queue = self.queue.clone();
         let shared = collector.clone();
         let place = format!("the audit records of {}", counted(replays.len(), "DlqReplay"));
-        let searched = spawn_blocking(move || search_statuses(&replays, &queue, has_stream, &shared)).await;
+        let searched =
+            spawn_blocking(move || search_statuses(&replays, &queue, has_stream, &recorded, &shared)).await;
         let searched = searched.unwrap_or_else(|error| Err(error.into()));
         let mut collector = collector.lock();
         collector.report.lacks_records |= searched.is_err();
         let gap = match searched {
             Ok(0) => None,
-            Ok(missing) => Some(format!("their statuses lack {}", counted(missing, "record"))),
+            Ok(missing) => Some(format!("{} missing", counted(missing, "record"))),
             Err(error) => Some(error.to_string()),
         };
         collector.report.add_searched(place, gap.as_slice());
@@ -100,6 +108,7 @@ impl StorySearch<'_> {
         &self,
         existing: &[DlqReplay],
         has_stream: bool,
+        in_sets: &RecordCounts,
         collector: &SharedCollector,
     ) {
         let Some((cluster, pipeline)) = self.cluster.zip(self.queue.pipeline.as_ref()) else { return };
@@ -123,7 +132,8 @@ impl StorySearch<'_> {
         let mut missing = 0;
         for recorded in history.into_iter().flat_map(|history| history.replays).filter(is_deleted) {
             let name = format!("{namespace}/{}", recorded.name);
-            let records = recorded.audited.filter(|_| has_stream).unwrap_or_default();
+            let records = recorded.audited.filter(|_| has_stream).unwrap_or_default()
+                + in_sets.get(&recorded.uid).unwrap_or(&0);
             let ended = recorded.finished.as_ref().map(|time| time.0);
             missing += match self.broker.capabilities().has_ledger {
                 true => (recorded.removed() - records).max(0),
@@ -148,6 +158,24 @@ impl StorySearch<'_> {
             )
         });
         collector.report.not_searched.extend(gap);
+    }
+
+    /// Returns how many records of each replay it has read.
+    async fn search_record_sets(&self, collector: &SharedCollector) -> RecordCounts {
+        let mut counts = RecordCounts::new();
+        let Some((cluster, pipeline)) = self.cluster.zip(self.queue.pipeline.as_ref()) else { return counts };
+        let visit = |record: &AuditRecord| {
+            *counts.entry(record.about.run.uid.clone()).or_default() += 1;
+            collector.lock().add_record(self.queue, record);
+        };
+        let name = pipeline.name_any();
+        let gap =
+            match timeout(TIME_LIMIT, read_record_sets(cluster, (RECORDS_OF_PIPELINE, &name), visit)).await {
+                Ok(read) => read.err().map(|error| error.to_string()),
+                Err(_) => Some(describe_time_limit(TIME_LIMIT)),
+            };
+        collector.lock().report.not_searched.extend(gap.map(|why| format!("some AuditRecordSets ({why})")));
+        counts
     }
 
     /// Returns whether the stream was read to its end.
@@ -193,6 +221,7 @@ fn search_statuses(
     replays: &[DlqReplay],
     queue: &ReadableQueue,
     has_stream: bool,
+    in_sets: &RecordCounts,
     collector: &SharedCollector,
 ) -> Result<i64, StatusSearchError> {
     let deadline = Instant::now() + TIME_LIMIT;
@@ -207,6 +236,7 @@ fn search_statuses(
         }
         let Some(progress) = replay.progress() else { continue };
         let mut found = if has_stream { progress.audited.unwrap_or_default() } else { 0 };
+        found += replay.uid().and_then(|uid| in_sets.get(&uid)).unwrap_or(&0);
         for record in progress.audit_records.iter().flat_map(|stored| stored_records(&stored.0)) {
             if Instant::now() >= deadline {
                 return Err(StatusSearchError::TimeLimit);
@@ -226,6 +256,7 @@ fn to_kind(operation: ReplayOperation, is_edit: bool) -> StoryEventKind {
         ReplayOperation::Replay if is_edit => StoryEventKind::Edited,
         ReplayOperation::Replay => StoryEventKind::Replayed,
         ReplayOperation::SetAside => StoryEventKind::SetAside,
+        ReplayOperation::Undo => StoryEventKind::Restored,
         ReplayOperation::Discard => StoryEventKind::Discarded,
     }
 }

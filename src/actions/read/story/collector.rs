@@ -6,14 +6,12 @@ use std::collections::HashMap;
 
 use jiff::Timestamp;
 use redrive_brokers::interface::Capabilities;
-use redrive_dead_letter::cause::{Cause, CauseVariant};
 use redrive_dead_letter::kept::{KeptFor, KeptOperation};
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_dead_letter::rewrite::replays;
 use redrive_dead_letter::words::BrokerWords;
-use redrive_replay::inspection::export::ExportedMessage;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::inspection::search::{SearchGaps, SearchableText, TextSearch};
 use redrive_replay::inspection::story::{
@@ -22,13 +20,9 @@ use redrive_replay::inspection::story::{
 use redrive_worker::audit::{AuditRecord, AuditedResult};
 use serde_json::Value;
 
-use super::{StoryQuery, StoryReport, UndoExport};
+use super::{StoryQuery, StoryReport};
 use crate::actions::access::readable_queue::ReadableQueue;
 
-/// The size of all exports that one search keeps for an undo.
-const MAX_EXPORT_BYTES: usize = 2 << 20;
-/// The copies that match, and as many that are linked to them.
-const MAX_EXPORTS: usize = 2 * MAX_MATCHES;
 /// The replays whose originals are counted.
 const MAX_COUNTED_REPLAYS: usize = 20_000;
 
@@ -37,8 +31,6 @@ pub(super) struct StoryCollector {
     pub(super) evidence: StoryEvidence,
     pub(super) report: StoryReport,
     gaps: SearchGaps,
-    export_bytes: usize,
-    export_places: HashMap<Fingerprint, CopyPlace>,
     /// Whether a search for the key has met audit records from before the pipeline listed it.
     has_keyless_records: bool,
     /// The number of originals that were read, by their replay as `namespace/name`.
@@ -77,8 +69,6 @@ impl StoryCollector {
             evidence,
             report: StoryReport::default(),
             gaps: SearchGaps::default(),
-            export_bytes: 0,
-            export_places: HashMap::new(),
             has_keyless_records: false,
             kept_originals: HashMap::new(),
             unrecorded: Vec::new(),
@@ -103,9 +93,6 @@ impl StoryCollector {
             && KeptFor::read(&message.properties).is_some_and(|kept| kept.operation != KeptOperation::Edit);
         if is_match || !is_first_original {
             add_copy(&mut self.evidence, queue, &message, fingerprint, place, is_match);
-        }
-        if is_match && !matches!(place, CopyPlace::Queue(_)) && self.report.exports.len() < MAX_EXPORTS {
-            self.add_export(queue, message, fingerprint, place);
         }
     }
 
@@ -144,44 +131,6 @@ impl StoryCollector {
                 .is_none_or(|search| queue.search(search, message).map_err(|gaps| self.gaps += gaps).is_ok())
     }
 
-    /// The export of a fingerprint has all identical messages of the first place that has one.
-    fn add_export(
-        &mut self,
-        queue: &ReadableQueue,
-        message: Message,
-        fingerprint: Fingerprint,
-        place: &CopyPlace,
-    ) {
-        let context = queue.failure_context();
-        if self.export_places.get(&fingerprint).is_some_and(|first| first != place)
-            || !queue.allows_bodies
-            || context.has_unknown_queue(&message)
-        {
-            return;
-        }
-        let is_small = self.export_bytes + message.body.len() < MAX_EXPORT_BYTES;
-        let variant = CauseVariant::read(&message, &Cause::read(&message, context), &queue.frameworks);
-        let own_fingerprint = Fingerprint::of(&message);
-        let mut exported =
-            ExportedMessage::of_variant(message, &variant, &queue.export_rules(), &queue.frameworks)
-                .with_fingerprint(own_fingerprint);
-        if !exported.omitted_headers.is_empty() {
-            return;
-        }
-        exported.sequence = Some(1);
-        exported.last = true;
-        let line = is_small.then(|| serde_json::to_vec(&exported).ok()).flatten();
-        let line = line.filter(|line| self.export_bytes + line.len() <= MAX_EXPORT_BYTES);
-        self.export_bytes += line.as_ref().map_or(0, Vec::len);
-        let export = match (self.report.exports.remove(&fingerprint), line) {
-            (None, Some(line)) => UndoExport::Lines(line),
-            (Some(UndoExport::Lines(earlier)), Some(line)) => UndoExport::Lines([earlier, line].join(&b'\n')),
-            _ => UndoExport::TooLarge,
-        };
-        self.export_places.insert(fingerprint, place.clone());
-        self.report.exports.insert(fingerprint, export);
-    }
-
     pub(super) fn add_record(&mut self, queue: &ReadableQueue, record: &AuditRecord) {
         let Ok(time) = record.time.parse() else { return };
         let is_match = self.query.message_id.as_ref().is_none_or(|id| Some(id) == record.message_id.as_ref())
@@ -197,6 +146,7 @@ impl StoryCollector {
                 AuditedResult::Quarantined => StoryEventKind::Quarantined,
                 AuditedResult::SetAside => StoryEventKind::SetAside,
                 AuditedResult::Discarded => StoryEventKind::Discarded,
+                AuditedResult::Restored => StoryEventKind::Restored,
             },
             time,
             actor: StoryActor {
@@ -246,9 +196,6 @@ impl StoryCollector {
                 || self.unrecorded.iter().any(|(replay, ended)| story.may_continue_in(replay, *ended));
         }
         report.lacks_records |= !self.unrecorded.is_empty();
-        let sources = report.stories.iter().filter_map(|story| story.undo.as_ref());
-        let needed = sources.filter_map(|source| report.exports.remove_entry(&source.fingerprint));
-        report.exports = HashMap::from_iter(needed);
         report
     }
 }
@@ -313,16 +260,6 @@ mod tests {
         let [right, wrong] = ["4711", "4712"].map(|guess| json!(search_settled(guess, &hidden)));
         assert_eq!(right, wrong);
         assert!(right["notSearched"][0].as_str().unwrap().contains("allowBody"), "{right}");
-    }
-
-    #[test]
-    fn export_for_an_undo_needs_the_body_and_all_headers() {
-        for (queue, exports) in
-            [(queue(&["tenant"], true), 1), (queue(&["tenant"], false), 0), (queue(&[], true), 0)]
-        {
-            let report = search_settled("first", &queue);
-            assert_eq!((report.stories.len(), report.exports.len()), (1, exports));
-        }
     }
 
     #[test]

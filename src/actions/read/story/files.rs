@@ -40,9 +40,9 @@ impl StorySearch<'_> {
         let place = format!("the files of {} in {}", counted(replays, "replay"), directories.join(" and "));
         let report = &mut collector.lock().report;
         report.add_searched(place, &gaps);
-        report
-            .not_searched
-            .push("archives and audit files that are elsewhere, or have other names".to_owned());
+        report.not_searched.push(
+            "the archives and audit files of other machines and users, and those with other names".to_owned(),
+        );
     }
 }
 

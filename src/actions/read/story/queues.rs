@@ -11,7 +11,6 @@ use redrive_dead_letter::rewrite::header::SUPERSEDED;
 use redrive_replay::inspection::story::{CopyPlace, CopyTrail};
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_resources::DlqReplay;
-use redrive_topology::names::is_originals_queue;
 use tokio::time::timeout;
 
 use super::{SharedCollector, StorySearch, TIME_LIMIT};
@@ -109,10 +108,13 @@ impl StorySearch<'_> {
         let Some(pipeline) = &self.queue.pipeline else { return };
         let listed = pipeline.dead_letter_queues();
         let mut originals = pipeline.spec.originals_queue().filter(|name| !listed.contains(&name.as_str()));
-        // Redrive's own queue exists from the first replay on.
-        if let Some(name) = originals.as_ref().filter(|name| is_originals_queue(name))
-            && matches!(self.broker.has_queue(&self.queue.vhost, name).await, Ok(false))
-        {
+        // The default queue exists from the first replay on, or on SQS once a user has created it.
+        if let Some(name) = originals.as_ref().filter(|_| {
+            pipeline.spec.replay_policy.as_ref().is_none_or(|policy| policy.originals_queue.is_none())
+        }) && matches!(
+            self.broker.has_queue(&self.queue.vhost, name).await,
+            Ok(false) | Err(BrokerError::Forbidden { .. })
+        ) {
             originals = None;
         }
         let namespace = pipeline.namespace().unwrap_or_default();
@@ -189,16 +191,25 @@ impl StorySearch<'_> {
         Ok(gaps.chain(scanned.counts.requeue_warning()).collect())
     }
 
-    pub(super) async fn read_reopenings(&self, collector: &SharedCollector) {
+    pub(super) async fn read_ledger(&self, collector: &SharedCollector) {
         let ids = collector.lock().evidence.logged_ids();
         let Some(topics) = self.broker.storage().topics().filter(|_| !ids.is_empty()) else { return };
-        let read = topics.reopenings(&self.queue.name, &ids).await;
+        let read = topics.logged_events(&self.queue.name, &ids).await;
         let mut collector = collector.lock();
         match read {
-            Ok(all) => {
-                all.into_iter().for_each(|one| collector.evidence.add_restore(&one.id, one.time, one.by))
+            Ok(all) => all.into_iter().for_each(|event| match event.replay {
+                Some(replay) => {
+                    collector.evidence.add_logged_move(&event.id, event.time, replay, &event.kept_for)
+                }
+                None => collector.evidence.add_restore(
+                    &event.id,
+                    event.time,
+                    event.kept_for.requested_by.unwrap_or_default(),
+                ),
+            }),
+            Err(error) => {
+                collector.report.not_searched.push(format!("the moves and restores in the ledger ({error})"))
             }
-            Err(error) => collector.report.not_searched.push(format!("the restores in the ledger ({error})")),
         }
     }
 }

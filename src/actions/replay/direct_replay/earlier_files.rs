@@ -1,7 +1,9 @@
 //! Reads the archives and audit files that earlier replays of a queue have left on this machine, under their default names.
 
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::io;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -9,12 +11,12 @@ use redrive_worker::audit::AuditRecord;
 
 use super::files::state_directory;
 use crate::actions::access::readable_queue::ReadableQueue;
-use crate::actions::restore::ExportFile;
+use crate::actions::export_file::ExportFile;
 
-const AUDIT_SUFFIX: &str = ".audit.jsonl";
-const ARCHIVE_SUFFIX: &str = ".archive.jsonl";
+pub(crate) const AUDIT_SUFFIX: &str = ".audit.jsonl";
+pub(crate) const ARCHIVE_SUFFIX: &str = ".archive.jsonl";
 
-/// Replays write their files to the state directory, or with `--yes` to the current one.
+/// Replays write their files to the state directory. Those of earlier versions with `--yes` are in the current one.
 pub(crate) fn default_directories() -> Vec<PathBuf> {
     let mut directories = Vec::from_iter(state_directory().into_iter().chain(std::env::current_dir()));
     directories.dedup();
@@ -26,6 +28,54 @@ pub(crate) struct ReplayFiles {
     pub(crate) first_record: AuditRecord,
     pub(crate) audit_file: String,
     pub(crate) archives: Vec<String>,
+}
+
+impl ReplayFiles {
+    /// The replays and restores of all queues in these directories, the oldest first.
+    pub(crate) fn list(directories: &[PathBuf]) -> Vec<Self> {
+        let paths = BTreeSet::from_iter(
+            directories.iter().flat_map(|directory| list_files(directory).unwrap_or_default()),
+        );
+        let audit_files = paths.iter().filter(|path| path.ends_with(AUDIT_SUFFIX));
+        let mut found = Vec::from_iter(audit_files.filter_map(|path| Self::read(&paths, path).ok()?));
+        found.sort_by(|one, other| one.first_record.time.cmp(&other.first_record.time));
+        found
+    }
+
+    /// The replay of this name on this machine.
+    pub(crate) fn find(name: &str) -> Option<Self> {
+        Self::list(&default_directories()).into_iter().rfind(|files| files.name() == name)
+    }
+
+    fn read(paths: &BTreeSet<String>, audit_file: &str) -> io::Result<Option<Self>> {
+        Ok(read_first_record(audit_file)?.map(|first_record| Self {
+            first_record,
+            audit_file: audit_file.to_owned(),
+            archives: find_archives(paths, audit_file).into_iter().map(str::to_owned).collect(),
+        }))
+    }
+
+    /// The name of its files. The parts of a replay from a shared queue have further names in their records.
+    pub(crate) fn name(&self) -> &str {
+        self.audit_file.rsplit('/').next().unwrap_or_default().trim_end_matches(AUDIT_SUFFIX)
+    }
+
+    pub(crate) fn count_records(&self) -> io::Result<usize> {
+        BufReader::new(File::open(&self.audit_file)?)
+            .split(b'\n')
+            .try_fold(0, |count, line| line.map(|_| count + 1))
+    }
+}
+
+/// The paths of all audit files and archives.
+fn list_files(directory: &Path) -> io::Result<Vec<String>> {
+    let entries = match std::fs::read_dir(directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let paths = entries.flatten().filter_map(|entry| entry.path().into_os_string().into_string().ok());
+    let has_default_name = |path: &String| path.ends_with(AUDIT_SUFFIX) || path.contains(ARCHIVE_SUFFIX);
+    Ok(paths.filter(|path| has_default_name(path) && Path::new(path).is_file()).collect())
 }
 
 /// Its methods block.
@@ -56,12 +106,8 @@ impl EarlierFiles {
                 self.add_gap(self.describe_time_limit());
                 break;
             }
-            match read_first_record(path) {
-                Ok(Some(first_record)) if self.is_own(&first_record) => found.push(ReplayFiles {
-                    first_record,
-                    audit_file: path.clone(),
-                    archives: find_archives(&paths, path).into_iter().map(str::to_owned).collect(),
-                }),
+            match ReplayFiles::read(&paths, path) {
+                Ok(Some(files)) if self.is_own(&files.first_record) => found.push(files),
                 Ok(_) => {}
                 Err(error) => self.add_gap(format!("{path}: {error}")),
             }
@@ -70,20 +116,10 @@ impl EarlierFiles {
         found
     }
 
-    /// The paths of all audit files and archives.
     fn list_files(&mut self, directory: &Path) -> Vec<String> {
-        let entries = match std::fs::read_dir(directory) {
-            Ok(entries) => entries,
-            Err(error) => {
-                if error.kind() != io::ErrorKind::NotFound {
-                    self.add_gap(format!("{}: {error}", directory.display()));
-                }
-                return Vec::new();
-            }
-        };
-        let paths = entries.flatten().filter_map(|entry| entry.path().into_os_string().into_string().ok());
-        let has_default_name = |path: &String| path.ends_with(AUDIT_SUFFIX) || path.contains(ARCHIVE_SUFFIX);
-        paths.filter(|path| has_default_name(path) && Path::new(path).is_file()).collect()
+        list_files(directory)
+            .inspect_err(|error| self.add_gap(format!("{}: {error}", directory.display())))
+            .unwrap_or_default()
     }
 
     /// Another broker can have a queue with the same name. Released versions did not record the broker.
@@ -159,6 +195,10 @@ fn find_archives<'a>(paths: &'a BTreeSet<String>, audit_file: &str) -> Vec<&'a s
     similar.filter(|(_, suffix)| suffix.is_empty() || is_part(suffix)).map(|(path, _)| path).collect()
 }
 
+/// The name of the replay that has written an archive under its default name.
+pub(crate) fn replay_of_archive(path: &str) -> Option<&str> {
+    Some(path.rsplit('/').next()?.split_once(ARCHIVE_SUFFIX)?.0)
+}
 #[cfg(test)]
 mod tests {
     use super::*;

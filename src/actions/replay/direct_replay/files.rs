@@ -5,6 +5,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
+use std::time::SystemTime;
 use std::{env, io};
 
 use jiff::Timestamp;
@@ -15,7 +16,7 @@ use crate::actions::replay::create::generated_name;
 
 /// The name identifies a replay's files and the messages that fail again. No cluster refuses a duplicate, so the time
 /// includes its microseconds.
-pub(super) fn replay_name(queue: &str, now: Timestamp) -> String {
+pub(crate) fn replay_name(queue: &str, now: Timestamp) -> String {
     let stem = queue.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     format!("{}-{:06}", generated_name(&stem, now).trim_start_matches('-'), now.subsec_microsecond())
 }
@@ -26,15 +27,24 @@ pub(crate) fn state_directory() -> Option<PathBuf> {
     Some(configured.or_else(|| Some(env::home_dir()?.join(".local/state")))?.join("redrive"))
 }
 
-/// Creates the state directory. It falls back to the current one, because a container's home can be read-only.
+/// Creates the state directory, and deletes the archives in it that have expired. No other directory takes its place,
+/// because the current one can be a checkout or the workspace of a CI job.
 pub(crate) fn create_state_directory() -> io::Result<PathBuf> {
-    let create = |path: &PathBuf| DirBuilder::new().recursive(true).mode(0o700).create(path).is_ok();
-    let usable = state_directory().filter(|path| create(path) && create_unnamed(path).is_ok());
-    usable.map_or_else(env::current_dir, Ok)
+    let create = || {
+        let path = state_directory().ok_or_else(|| io::Error::other("there is no home directory"))?;
+        DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
+        create_unnamed(&path).map(|_| path)
+    };
+    let remedy = "set XDG_STATE_HOME to a directory that you can write";
+    let path = create().map_err(|error| {
+        io::Error::new(error.kind(), format!("the state directory can't be written ({error}): {remedy}"))
+    })?;
+    super::expiry::delete_expired_archives(&path, SystemTime::now());
+    Ok(path)
 }
 
 /// Opens a file for appending, and syncs its directory entry. It fails for a pipe or a device, which can't be synced.
-pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
+pub(crate) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
     let file = OpenOptions::new().append(true).create(true).create_new(must_be_new).mode(0o600).open(path)?;
     file.sync_all()?;
     sync_directory_entry(path)?;

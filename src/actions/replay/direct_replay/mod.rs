@@ -8,6 +8,7 @@ mod archive;
 mod assignment;
 mod draft;
 pub(crate) mod earlier_files;
+mod expiry;
 pub(crate) mod files;
 pub(crate) mod ledger;
 mod moved_before;
@@ -44,7 +45,7 @@ use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
-const NAMESPACE: &str = "redrive.cli";
+pub(crate) const NAMESPACE: &str = "redrive.cli";
 
 /// The name of a replay in the headers of its messages, with or without a cluster.
 pub(crate) fn request_name(replay: &DlqReplay) -> String {

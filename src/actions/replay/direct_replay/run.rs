@@ -1,6 +1,7 @@
 //! Runs the parts: first together, and then in turn those that need their own pace. After a kill, a new plan finds the
 //! remaining messages.
 
+use redrive_dead_letter::kept::KeptOperation;
 use std::fs::File;
 use std::pin::pin;
 use std::sync::Arc;
@@ -174,7 +175,21 @@ impl RunningPart<'_> {
         };
         summary.message +=
             &self.part.finish_archive(self.audit_file.clone(), summary.replayed.unsigned_abs(), words).await;
+        if let Some(archive) = self.part.kept_archive().filter(|_| self.is_verified(&summary)) {
+            super::expiry::mark_verified(archive, super::files::state_directory().as_deref());
+        }
         summary
+    }
+
+    /// Whether consumers have provably finished the unchanged messages, none of which has failed again.
+    fn is_verified(&self, summary: &ReplaySummary) -> bool {
+        let progress = self.store.saved_progress();
+        let run = &self.part.run;
+        summary.result == ReplayReason::Completed
+            && run.kept_for.operation == KeptOperation::Replay
+            && run.guard.waits_for_evidence()
+            && progress.unverified_exits.is_empty()
+            && progress.unfinished.is_none()
     }
 
     fn to_joint_plan(&self) -> JointPlan {

@@ -1,5 +1,6 @@
 //! The state of a part, which exists only in memory.
 
+use redrive_worker::audit::AuditRecord;
 use std::future::ready;
 
 use futures::future::BoxFuture;
@@ -61,6 +62,11 @@ impl ReplayStore for MemoryStore {
             status.progress = Some(progress.clone());
         });
         Box::pin(ready(Ok(())))
+    }
+
+    /// The audit file has them.
+    fn save_records<'a>(&'a self, _: &'a [AuditRecord]) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        Box::pin(async { Ok(None) })
     }
 
     fn directives(&self) -> BoxStream<'static, Directive> {

@@ -2,6 +2,8 @@
 
 use kube::ResourceExt;
 use redrive_brokers::interface::Broker;
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_resources::ReplayPolicy;
 use redrive_resources::RetryPipeline;
 use serde::Serialize;
 
@@ -21,9 +23,6 @@ pub(super) struct OnCallReport {
     /// The command that allows them all.
     #[serde(skip_serializing_if = "Option::is_none")]
     command: Option<String>,
-    /// A queue that the command names, and that Redrive does not declare.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    originals_queue: Option<String>,
     /// The pipeline's `originalsQueue`, if the broker is known to lack it.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_originals_queue: Option<String>,
@@ -34,10 +33,6 @@ pub(super) struct OnCallReport {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     not_observed: Vec<String>,
     has_message_key: bool,
-    #[serde(skip)]
-    can_edit: bool,
-    #[serde(skip)]
-    approved_jobs: &'static str,
 }
 
 impl OnCallReport {
@@ -48,28 +43,30 @@ impl OnCallReport {
             originals_queue_error: None,
             not_observed: list_unobserved(pipeline),
             has_message_key: pipeline.spec.message_key.is_some(),
-            can_edit: pipeline.spec.broker.keeps_originals(),
-            approved_jobs: pipeline.approved_on_call_jobs(),
             allowed_jobs: pipeline.allowed_on_call_jobs(),
             forbidden_jobs: pipeline.forbidden_on_call_jobs(),
-            originals_queue: missing
-                .as_ref()
-                .and_then(|missing| missing.queue_to_declare())
-                .map(str::to_owned),
             command: missing.map(|missing| cluster.with_kubectl_flags(missing.command_in_namespace())),
         }
     }
 
-    /// Removes the jobs that need the pipeline's `originalsQueue`, unless the broker is known to have it.
+    /// Removes the jobs that need a queue for originals that Redrive does not declare, unless the broker is known to have it.
     pub(super) async fn check_originals(&mut self, broker: &dyn Broker, pipeline: &RetryPipeline) {
-        let Some(policy) = &pipeline.spec.replay_policy else { return };
-        let Some(name) = &policy.originals_queue else { return };
+        let is_named =
+            pipeline.spec.replay_policy.as_ref().is_some_and(|policy| policy.originals_queue.is_some());
+        let Some(name) = &pipeline
+            .spec
+            .originals_queue()
+            .filter(|_| is_named || pipeline.spec.broker.capabilities().kind == BrokerKind::Sqs)
+        else {
+            return;
+        };
         match broker.has_queue(pipeline.spec.vhost(), name).await {
             Ok(true) => return,
             Ok(false) => self.missing_originals_queue = Some(clean(name)),
             Err(error) => self.originals_queue_error = Some(clean(&error.to_string())),
         }
-        let jobs: &[&str] = if policy.keep_originals { &["edit", "replay", "discard"] } else { &["edit"] };
+        let keeps_all = pipeline.spec.replay_policy.as_ref().is_none_or(ReplayPolicy::keeps_originals);
+        let jobs: &[&str] = if keeps_all { &["edit", "discard"] } else { &["edit"] };
         self.allowed_jobs.retain(|job| !jobs.contains(job));
     }
 
@@ -85,7 +82,7 @@ impl OnCallReport {
 
     pub(super) fn write(&self, out: &mut String) {
         if let Some(name) = &self.missing_originals_queue {
-            write_finding(out, "Not found: ", &format!("{name}, which is the originalsQueue. Create it."));
+            write_finding(out, "Not found: ", &format!("{name}, which keeps the originals. Create it."));
         }
         if let Some(error) = &self.originals_queue_error {
             write_finding(out, "Not checked: ", &format!("the jobs that need the originalsQueue: {error}"));
@@ -99,27 +96,16 @@ impl OnCallReport {
             );
         }
         if !self.allowed_jobs.is_empty() {
-            let edit = if self.can_edit {
-                ""
-            } else {
-                " To edit, change an export and run `redrive restore --allow-edited`."
-            };
-            write_finding(out, "On-call can: ", &format!("{}.{edit}", self.allowed_jobs.join(", ")));
+            write_finding(out, "On-call can: ", &format!("{}.", self.allowed_jobs.join(", ")));
         }
         let Some(command) = &self.command else { return };
         let jobs = self.forbidden_jobs.join(", ");
         write_finding(
             out,
             "On-call can't: ",
-            &format!(
-                "{jobs}. This patch allows that. Another user then approves each {}:",
-                self.approved_jobs
-            ),
+            &format!("{jobs}. This patch allows that. Another user then approves each edit and discard:"),
         );
         out.extend(["  ", command, "\n"]);
-        if let Some(name) = &self.originals_queue {
-            write_finding(out, "  ", &format!("Also create {name}, which keeps the originals of edits."));
-        }
     }
 }
 

@@ -14,6 +14,8 @@ use crate::cli::{CommandError, CommandOutcome, print};
 pub(in crate::cli) enum LocalStreamError {
     #[error("a pipeline on NATS needs --broker nats://HOST:PORT")]
     OtherBroker,
+    #[error("the stream {stream} has {messages} originals: wait until they expire, or purge it")]
+    HasOriginals { stream: String, messages: u64 },
     #[error("{pipeline}: {}", .obstacles.join("; "))]
     Blocked { pipeline: String, obstacles: Vec<String> },
     #[error(
@@ -107,6 +109,9 @@ async fn delete_streams(
         }
         StreamDeletion::NotOwned { stream, owner: Some(owner) } => {
             LocalStreamError::OtherOwner { stream, owner, wanted: spec.owner.clone() }
+        }
+        StreamDeletion::HasOriginals { stream, messages } => {
+            LocalStreamError::HasOriginals { stream, messages }
         }
         StreamDeletion::NotOwned { stream, owner: None } => LocalStreamError::Unmarked(stream),
     };

@@ -143,6 +143,8 @@ fn check(yaml: &str, meant: &topology::PipelineSpec) -> Result<(), ManifestWrite
         if !meant.mode.has_tiers() {
             found.delays.clone_from(&meant.delays);
         }
+        // Only the first replay declares the queue for originals.
+        found.keeps_originals = meant.keeps_originals;
         found == *meant
     });
     if same { Ok(()) } else { Err(ManifestWriteError::DifferentSpec) }
@@ -267,7 +269,7 @@ fn dead_letter(dead_letter: &topology::DeadLetterSpec) -> Result<Option<DeadLett
         group_size: dead_letter.group_size.map(small).transpose()?,
         max_length: dead_letter.max_length,
         quarantine,
-        parking_lot: dead_letter.parking_lot,
+        parking_lot: dead_letter.parking_lot.then_some(true),
     }))
 }
 

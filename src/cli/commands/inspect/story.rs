@@ -102,6 +102,14 @@ impl InspectArguments {
             self.queue.command_on(words, queue, name, &self.broker, &self.cluster)
         };
         let fingerprint = [("--fingerprint", source.fingerprint.to_string())];
+        let in_pipeline = chosen.pipeline.as_ref().and_then(|pipeline| {
+            source.pipeline_replay(pipeline.metadata.namespace.as_deref()?, &pipeline.dead_letter_queues())
+        });
+        if let Some(replay) = in_pipeline {
+            return Some(
+                SuggestedCommand::new(&["undo", replay]).with(self.cluster.flags()).with(fingerprint),
+            );
+        }
         let can_export = queue.allows_bodies && queue.headers.is_none();
         let export = match &source.place {
             CopyPlace::Archive(file) => {
@@ -128,7 +136,7 @@ impl InspectArguments {
 fn describe_undo(story: &MessageStory, command: Option<&SuggestedCommand>) -> String {
     let advice = match (story.state, command) {
         (StoryState::Discarded, Some(_)) => "To undo the discard:",
-        (StoryState::Removed, Some(_)) => "To get it back, even if it was replayed:",
+
         (_, None) if story.undo.is_some() => {
             "To get it back, the pipeline must show its body and all headers. Or search with --broker and --queue."
         }

@@ -33,7 +33,7 @@ use super::short_text::{ReplayText, TextLength};
 use super::{ReplayArguments, refused, text};
 use crate::actions::access::leased_read::REPLAY_EFFECTS;
 use crate::actions::access::readable_queue::ReadableQueue;
-use crate::actions::replay::direct_replay::files::create_state_directory;
+use crate::actions::replay::direct_replay::files::{create_state_directory, state_directory};
 use crate::actions::replay::direct_replay::ledger::{NO_HISTORY, needs_start_time};
 use crate::actions::replay::direct_replay::{DirectReplay, DirectReplayError, PlanRefusal};
 use crate::cli::flags::broker_access::refuse_flags;
@@ -90,7 +90,7 @@ pub(super) struct DirectArguments {
     audit_file: Option<PathBuf>,
 
     /// The new file in which the messages are saved before they leave the queue. Default: QUEUE-TIME.archive.jsonl
-    /// in ~/.local/state/redrive, or with --yes in the current directory.
+    /// in ~/.local/state/redrive.
     #[arg(long, value_name = "FILE", group = "direct")]
     archive: Option<PathBuf>,
 
@@ -121,9 +121,17 @@ pub(super) struct DirectArguments {
 }
 
 impl ReplayArguments {
-    /// Scripts, which need `--yes`, expect the files in the current directory.
+    /// It exists if the command needs it, because the command has created it at its start.
     fn default_directory(&self) -> PathBuf {
-        (!self.yes).then(create_state_directory).and_then(Result::ok).unwrap_or_default()
+        state_directory().unwrap_or_default()
+    }
+
+    /// Why a file that the flags don't name can't be written.
+    fn refuse_state_directory(&self) -> Option<String> {
+        let DirectArguments { audit_file, archive, no_archive, .. } = &self.direct;
+        let has_all_files = audit_file.is_some() && (archive.is_some() || *no_archive);
+        let error = create_state_directory().err().filter(|_| !has_all_files)?;
+        Some(format!("{error}, or name the files with --archive and --audit-file"))
     }
 
     /// The audit file, and the first archive.
@@ -148,7 +156,7 @@ impl ReplayArguments {
 fn check_flags(arguments: &DirectArguments, spec: &DlqReplaySpec) -> Result<(), ReplayFlagError> {
     if !matches!(
         spec.to().kind(),
-        TargetKind::WorkQueue | TargetKind::Origin | TargetKind::Queue | TargetKind::Discard
+        Some(TargetKind::WorkQueue | TargetKind::Origin | TargetKind::Queue | TargetKind::Discard)
     ) {
         return Err(ReplayFlagError::TargetNeedsPipeline);
     }
@@ -171,7 +179,7 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
             .as_deref()
             .and_then(|queue| broker.kind.work_queue_of(queue))
             .is_some()
-            && !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Discard) =>
+            && !matches!(spec.to().kind(), Some(TargetKind::WorkQueue | TargetKind::Discard)) =>
         {
             Err(ReplayFlagError::TargetNotConsumer(broker.words.product))
         }
@@ -188,7 +196,7 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
             [
                 ("--adaptive", arguments.adaptive && broker.has_leased_reads),
                 ("--allow-fanout", arguments.allow_fanout && !broker.has_consumer_groups),
-                ("--to origin", spec.to().kind() == TargetKind::Origin),
+                ("--to origin", spec.to().kind() == Some(TargetKind::Origin)),
                 ("--discard-retries", arguments.direct.discard_retries),
                 (
                     "--accept-loss rejection",
@@ -226,6 +234,9 @@ pub(super) async fn run(
     check_flags(&arguments.direct, &spec)?;
     if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
         return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
+    }
+    if let Some(why) = arguments.refuse_state_directory() {
+        return Ok(refused(&why));
     }
     let mut chosen = choose_queue(arguments).await?;
     if let Some(why) = questions::ask_before_plan(arguments, &mut chosen, &spec).await? {
@@ -519,4 +530,10 @@ async fn prepare(
     }
     print(&format!("Audit records {}\n", text::clean(&audit.to_string_lossy())));
     Ok(audit_file)
+}
+
+impl DirectArguments {
+    fn has_default_files(&self) -> bool {
+        self.audit_file.is_none() && self.archive.is_none()
+    }
 }

@@ -12,6 +12,14 @@ use crate::cli::render::escape::lines;
 #[derive(Debug, thiserror::Error)]
 pub(in crate::cli) enum ReplayFlagError {
     #[error(
+        "redrive {0} has a fixed source or target: leave out the flags that choose one, or use redrive replay"
+    )]
+    FixedTarget(&'static str),
+    #[error(
+        "an undo from an archive takes only selectors, --justification, --accept-loss, --dry-run and --yes: leave out the other flags"
+    )]
+    UndoFromArchive,
+    #[error(
         "--justification: give the reason for the replay in 5 characters or more, such as a ticket or the \
          deployed fix"
     )]

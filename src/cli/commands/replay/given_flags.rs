@@ -14,8 +14,12 @@ pub(super) struct GivenFlags {
 }
 
 impl GivenFlags {
-    /// `words` starts with `replay`.
+    /// `words` starts with `replay`, or with `discard`, which stands for a replay with its target.
     pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Option<Self> {
+        let mut words = Vec::from_iter(words);
+        if words.first().is_some_and(|word| word == "discard") {
+            words.insert(1, "--to=discard".into());
+        }
         let command = ReplayArguments::augment_args(clap::Command::new("replay"));
         Some(Self { matches: command.clone().try_get_matches_from(words).ok()?, command })
     }

@@ -164,7 +164,7 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
             [test.to_owned()].into_iter().chain(target).collect()
         }
         ReplayOperation::Replay => breaker.into_iter().chain(target).chain([end]).collect(),
-        ReplayOperation::SetAside => target,
+        ReplayOperation::SetAside | ReplayOperation::Undo => target,
         ReplayOperation::Discard => Vec::new(),
     }
 }

@@ -67,6 +67,7 @@ fn source(from: &ReplayFrom) -> String {
         ReplayFrom::DeadLetter {} => "dead letters".to_owned(),
         ReplayFrom::Quarantine(one) => format!("quarantine {}", one.category),
         ReplayFrom::ParkingLot {} => "the parking lot".to_owned(),
+        ReplayFrom::Originals(undone) => format!("the originals of {}", clean(&undone.of)),
         ReplayFrom::Queue(queue) => format!("queue {}", clean(&queue.name)),
     }
 }
@@ -78,6 +79,7 @@ fn target(to: &ReplayTo, capabilities: Capabilities) -> String {
         ReplayTo::Origin {} => "their original exchanges".to_owned(),
         ReplayTo::Quarantine(one) => format!("quarantine {}", one.category),
         ReplayTo::ParkingLot {} => "the parking lot".to_owned(),
+        ReplayTo::DeadLetter {} => "the dead letters".to_owned(),
         ReplayTo::Queue(queue) if capabilities.kind.is_function(&queue.name) => clean(&queue.name),
         ReplayTo::Queue(queue) => format!("{} {}", words.queue, clean(&queue.name)),
         ReplayTo::Exchange(exchange) => {

@@ -11,6 +11,8 @@ const UNTOUCHED: &str = "No message was restored.";
 /// Text from the file is escaped.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::cli) enum RestoreCommandError {
+    #[error("{0}")]
+    InvalidSelection(String),
     #[error("the restore was not confirmed, and no message was restored")]
     NotConfirmed,
     #[error(

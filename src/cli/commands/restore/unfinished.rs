@@ -35,15 +35,16 @@ pub(in crate::cli) enum UnfinishedArchiveError {
     NoRecords { path: String },
 }
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(super) struct UnfinishedArchiveArguments {
     /// For the archive of a killed replay or discard: its audit file, if you have moved it.
     #[arg(long, value_name = "FILE")]
     audit_file: Option<String>,
 
-    /// For the archive of a killed replay or discard: also restore the messages that it has not removed.
+    /// Also restore the messages that the queue has, that this file has restored before, or that a killed replay or
+    /// discard has not removed.
     #[arg(long, conflicts_with = "audit_file")]
-    allow_duplicates: bool,
+    pub(super) allow_duplicates: bool,
 }
 
 #[derive(Deserialize)]
@@ -97,7 +98,7 @@ impl UnfinishedArchiveArguments {
                 }
             }
         }
-        if current.is_none() && (self.allow_duplicates || self.audit_file.is_some()) {
+        if current.is_none() && self.audit_file.is_some() {
             return Err(UnfinishedArchiveError::NeedlessFlag);
         }
         Ok(current.map(|_| skipped))
@@ -189,7 +190,7 @@ mod tests {
             fs::write(&audit, records).unwrap();
             assert!(skipped(&archive, false).contains(wanted), "{wanted}");
         }
-        assert!(skipped(&audit, true).contains("remove the flag"));
+        assert_eq!(skipped(&audit, true), "Ok(None)");
         fs::remove_file(archive).and_then(|()| fs::remove_file(audit)).unwrap();
     }
 }

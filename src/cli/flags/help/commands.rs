@@ -55,6 +55,24 @@ const DEAD_LETTERS: &[CommandHelp] = &[
         flags: "justification dry-run watch yes cause search limit to rate queue vhost broker namespace",
     },
     CommandHelp {
+        name: "discard",
+        examples: [
+            "redrive discard --broker http://USER@localhost:15672 --queue orders.dead",
+            "redrive discard orders --search 4711 --dry-run",
+            "redrive discard orders --cause kcrcrnbcxg -j \"orders of a load test\"",
+        ],
+        flags: "justification dry-run watch yes cause search limit queue vhost broker namespace",
+    },
+    CommandHelp {
+        name: "undo",
+        examples: [
+            "redrive undo currency-fix",
+            "redrive undo currency-fix --search 4711 -j \"a real order\"",
+            "redrive undo currency-fix --broker http://USER@localhost:15672",
+        ],
+        flags: "justification dry-run watch yes cause search limit broker namespace",
+    },
+    CommandHelp {
         name: "console",
         examples: [
             "redrive console",

@@ -79,7 +79,7 @@ impl RestorePage {
                 @if self.queue.source.pipeline().is_some() { " This pipeline will neither list nor replay them." }
             } }
             @if self.is_repeated {
-                p.notice.bad { b { "This file was already restored to this " (words.queue) ", at least in part." } " Another restore can duplicate its " (words.messages) "." }
+                p.notice.plain { b { "This file was already restored to this " (words.queue) ", at least in part." } " The restore skips the " (words.messages) " that it has brought back before." }
             } @else if self.queue.source.capabilities().has_ledger {
                 p.notice.plain { "A " (words.message) " that the " (words.queue) " still has is reopened in the ledger, even if it was replayed. Any other is appended." }
             } @else {
@@ -141,7 +141,7 @@ pub(in crate::console) async fn show(
         }
         RestorePhase::Running => html! { p.notice.busy { "So far: " (count) } },
         RestorePhase::Ended(Ok(())) => {
-            html! { p.notice.good { (count) @if let Some(note) = &state.ledger_note { " (" (note) ")" } } }
+            html! { p.notice.good { (count) @if let Some(note) = &state.unpublished { " (" (note) ")" } } }
         }
         RestorePhase::Ended(Err(error)) => html! { p.notice.bad { (capitalized(&error.describe())) } },
     };
@@ -176,7 +176,7 @@ pub(in crate::console) async fn show(
         RestorePhase::Withdrawn | RestorePhase::Ended(_) => PageRefresh::Never,
     };
     let parents = &[(&*queue.name, &*back)];
-    Ok(PageLayout { title: TITLE, parents, has_history: console.has_cluster(), refresh }.render(&content))
+    Ok(PageLayout { title: TITLE, parents, refresh }.render(&content))
 }
 
 pub(in crate::console) async fn start(

@@ -1,40 +1,28 @@
 //! The decisions about a replay that has a summary.
 
+use super::super::finished_replays::{counts_as_run, is_marked};
 use std::time::Duration;
 
-use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{DlqReplay, ReplaySummary};
 
 use super::super::conditions::ReplayConditionUpdate;
 use super::super::facts::ReplayFacts;
 use super::super::finalizer;
 use super::super::step::{Decision, ReplayStep, step_if};
-use crate::controller::dlq_replay::status_records;
 
 /// Records the replay and removes its worker, while the finalizer still prevents the deletion. A rejected request keeps
 /// its plan and its finalizer until it is deleted.
 pub(super) fn clean_up(replay: &DlqReplay) -> Decision {
     let is_deleted = replay.metadata.deletion_timestamp.is_some();
-    let record = status_records::record(replay);
-    let has_run = record.is_some() || has_selected_nothing(replay);
     let keeps_plan = replay.is_rejected() && !is_deleted;
-    step_if(finalizer::has(replay) && !keeps_plan, ReplayStep::CleanUp { record, has_run })?;
+    step_if(finalizer::has(replay) && !keeps_plan, ReplayStep::CleanUp)?;
     step_if(is_deleted, ReplayStep::Idle(None))
-}
-
-/// Whether a replay has ended with an empty selection. It must not move later messages if it is applied again, but its
-/// pipeline needs no record of it.
-fn has_selected_nothing(replay: &DlqReplay) -> bool {
-    matches!(replay.phase(), Some(ReplayReason::Completed | ReplayReason::ScanLimitReached))
-        && replay.admission().is_none()
-        && !replay.spec.dry_run
-        && !replay.is_automatic()
 }
 
 /// Marks a replay that has ended without a worker, and writes `observedGeneration` after an edit.
 pub(super) fn update_metadata(replay: &DlqReplay, summary: &ReplaySummary) -> Decision {
-    let has_run = replay.admission().is_some() || has_selected_nothing(replay);
-    step_if(has_run && !status_records::is_marked(replay), ReplayStep::MarkAsRun)?;
+    let has_run = counts_as_run(replay) && (replay.admission().is_some() || !replay.spec.cancel);
+    step_if(has_run && !is_marked(replay), ReplayStep::Remember)?;
     let observed = replay.status.as_ref().and_then(|status| status.observed_generation);
     let update = ReplayConditionUpdate::ended(summary.result, &summary.message);
     step_if(observed != replay.metadata.generation, ReplayStep::Wait(update, Some(Duration::ZERO)))
@@ -45,9 +33,7 @@ pub(super) fn expire(facts: &ReplayFacts, summary: &ReplaySummary) -> ReplayStep
     let ttl = facts.replay.spec.ttl_after_finished;
     match ttl.map(|ttl| ttl.to_std().saturating_sub(facts.since(&summary.finished))) {
         Some(Duration::ZERO) => ReplayStep::Delete,
-        left if facts.replay.is_rejected() => {
-            ReplayStep::KeepPlan(status_records::record(&facts.replay), left)
-        }
+        left if facts.replay.is_rejected() => ReplayStep::KeepPlan(left),
         left => ReplayStep::Idle(left),
     }
 }

@@ -22,11 +22,13 @@ use super::super::planning::FailedPlan;
 use super::super::refusal;
 use super::super::resolve::Unverifiable;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
-use crate::controller::dlq_replay::status_records;
+use crate::controller::dlq_replay::finished_replays;
 
 /// The interval between checks of a replay that waits for another object, and between attempts to plan.
 const RECHECK: Duration = Duration::from_secs(3);
 
+/// Each check of the queue for the originals connects to the broker.
+const ORIGINALS_RECHECK: Duration = Duration::from_secs(10);
 /// The interval for a replay that waits for an approval, or behind many other replays.
 const LONGEST_RECHECK: Duration = Duration::from_secs(60);
 
@@ -63,7 +65,7 @@ pub(super) fn end_if_cancelled_or_copied(facts: &ReplayFacts) -> Decision {
     }
     let text =
         "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
-    end_if(status_records::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
+    end_if(finished_replays::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
 }
 
 pub(super) fn end_if_plan_has_expired(facts: &ReplayFacts) -> Decision {
@@ -126,16 +128,11 @@ fn is_accepted(replay: &DlqReplay) -> bool {
 /// Ends a replay that has run before, is invalid, or is forbidden by the pipeline or the broker's grants.
 pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> Decision {
     let replay = &facts.replay;
-    let name = replay.name_any();
-    let hash = status_records::spec_hash(&replay.spec);
-    let recorded = pipeline.status.as_ref().and_then(|status| status_records::has_run(status, &name, &hash));
-    end_if(recorded.map(|text| (ReplayReason::AlreadyRun, text)))?;
+    let has_run = facts.finished.has_run(replay, pipeline);
+    end_if(has_run.then(|| (ReplayReason::AlreadyRun, facts.finished.describe_run(replay, pipeline))))?;
     end_if(refusal::recovery(replay, pipeline))?;
     end_if(refusal::policy(replay, pipeline, facts.settings.audit.is_some()))?;
-    end_if(facts.beyond_grants.as_ref().map(|text| (ReplayReason::PreflightFailed, text)))?;
-    end_if(
-        facts.finished.has_run(replay).then_some((ReplayReason::AlreadyRun, status_records::HAS_RUN_BEFORE)),
-    )
+    end_if(facts.beyond_grants.as_ref().map(|text| (ReplayReason::PreflightFailed, text)))
 }
 
 /// The plan in the status, unless pace or guard have changed since. An approved plan stays valid, because the API
@@ -200,7 +197,7 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
     }
     if let Some(mut plan) = planning.plan.clone() {
         plan.shown.for_review = replay.spec.suspend;
-        plan.shown.add_findings(facts.finished.takeover_finding(replay, pipeline));
+
         return Break(ReplayStep::SavePlan(Box::new(plan)));
     }
     if !planning.is_running {
@@ -286,12 +283,16 @@ pub(super) fn end_if_nothing_is_selected(
         );
     }
     let text = describe_empty_selection(replay, pipeline, plan);
-    let explanations = [FindingCode::MovedBefore].into_iter().chain(STAYING_FINDINGS);
+    let explanations =
+        [FindingCode::MovedBefore, FindingCode::AlreadyBack].into_iter().chain(STAYING_FINDINGS);
     end_without_run(replay, &explanations.fold(text, |text, code| with_finding(&text, replay, code)))
 }
 
 fn describe_empty_selection(replay: &DlqReplay, pipeline: &RetryPipeline, plan: &ReplayPlan) -> String {
     let words = pipeline.spec.broker.capabilities().words;
+    if let Some(undone) = replay.spec.undone_replay() {
+        return format!("nothing is left to undo of {undone}");
+    }
     if plan.in_queue == 0 {
         return format!("no {} is selected, so nothing had to move", words.message);
     }
@@ -345,7 +346,9 @@ pub(super) fn await_approval(
         ApprovalState::Given(allowance) => Continue(allowance),
         ApprovalState::Missing(text) => {
             let reason = ReplayReason::AwaitingApproval;
-            let update = ReplayConditionUpdate::waiting(reason, &text).with_approval("False", reason, text);
+            let update = ReplayConditionUpdate::waiting(reason, &text)
+                .with_approval("False", reason, text)
+                .waiting_for("an approval");
             // The message states the remaining budget, which grows with time.
             Break(ReplayStep::Wait(update, Some(LONGEST_RECHECK)))
         }
@@ -364,7 +367,7 @@ pub(super) fn await_approval(
     }
 }
 
-/// Waits for `spec.notBefore`, the end of `spec.suspend`, and the turn.
+/// Waits for `spec.notBefore`, the end of `spec.suspend`, the queue for the originals, and the turn.
 pub(super) fn await_start(facts: &ReplayFacts, allowance: Allowance) -> Decision {
     let words = facts.capabilities().words;
     // The budget is not shown yet: another replay may use it first.
@@ -373,12 +376,18 @@ pub(super) fn await_start(facts: &ReplayFacts, allowance: Allowance) -> Decision
     };
     if let Some(left) = time_until_start(facts) {
         let update =
-            ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "the replay waits until spec.notBefore");
+            ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "the replay waits until spec.notBefore")
+                .waiting_for("spec.notBefore");
         return Break(ReplayStep::Wait(shown(update), Some(left)));
     }
     let paused =
         ReplayConditionUpdate::paused(untouched(&FieldPhrase::Suspended.to_string(), &facts.replay, words));
     step_if(facts.replay.spec.suspend, ReplayStep::Wait(shown(paused), time_until_expiry(facts)))?;
+    if let Some(obstacle) = &facts.originals_obstacle {
+        let update = ReplayConditionUpdate::waiting(ReplayReason::Scheduled, obstacle)
+            .waiting_for("the queue for the originals");
+        return Break(ReplayStep::Wait(shown(update), Some(ORIGINALS_RECHECK)));
+    }
     await_turn(&facts.turn, shown)
 }
 
@@ -398,5 +407,8 @@ fn await_turn(turn: &Turn, shown: impl Fn(ReplayConditionUpdate) -> ReplayCondit
         _ => "waiting until the earlier replays of the same pipeline have ended".to_owned(),
     };
     let again = RECHECK.saturating_mul(u32::try_from(ahead + 1).unwrap_or(u32::MAX)).min(LONGEST_RECHECK);
-    Break(ReplayStep::Wait(shown(ReplayConditionUpdate::waiting(ReplayReason::Scheduled, text)), Some(again)))
+    Break(ReplayStep::Wait(
+        shown(ReplayConditionUpdate::waiting(ReplayReason::Scheduled, text).waiting_for("another replay")),
+        Some(again),
+    ))
 }

@@ -14,7 +14,7 @@ pub(super) use before_start::current_plan;
 
 use super::facts::ReplayFacts;
 use super::step::{Decision, ReplayStep, step_if};
-use super::{finalizer, status_records};
+use super::{finalizer, finished_replays};
 
 /// Decides the next step. The checks run in order, and the first one that requires a step returns it.
 pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
@@ -40,7 +40,7 @@ pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
         }
 
         // Earlier versions of Redrive admit a replay without the mark.
-        step_if(!status_records::is_marked(replay), ReplayStep::MarkAsRun)?;
+        step_if(!finished_replays::is_marked(replay), ReplayStep::MarkAsRun)?;
         running::end_with_outcome(replay)?;
         running::end_if_access_is_lost(facts)?;
         running::await_edit_after_kills(facts)?;

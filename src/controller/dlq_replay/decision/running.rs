@@ -158,6 +158,7 @@ fn progress(facts: &ReplayFacts) -> ReplayConditionUpdate {
     let running = match replay.spec.operation() {
         ReplayOperation::Replay => format!("{} move", words.messages),
         ReplayOperation::SetAside => format!("{} are being set aside", words.messages),
+        ReplayOperation::Undo => format!("{} are being restored", words.messages),
         ReplayOperation::Discard if facts.has_ledger() => {
             format!("{} are being discarded, which erases nothing", words.messages)
         }

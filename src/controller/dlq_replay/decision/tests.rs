@@ -1,5 +1,7 @@
 //! Tables of facts and the step that follows from them.
 
+use crate::controller::dlq_replay::finished_replays::{counts_as_run, run_mark};
+use sha2::{Digest, Sha256};
 use std::sync::LazyLock;
 
 use k8s_openapi::jiff::Timestamp;
@@ -84,11 +86,11 @@ fn planned(replay: &Value, pipeline: &Value) -> Facts {
 }
 
 fn admitted(replay: &Value, worker: WorkerState) -> Facts {
-    let admission = json!({
-        "metadata": {"annotations": {HAS_RUN: "u/0"}},
-        "status": {"admission": {"by": "NotRequired", "time": ago(60)}},
-    });
-    Facts { worker, ..facts(&[&admission, replay], &json!({})) }
+    let admission = json!({"status": {"admission": {"by": "NotRequired", "time": ago(60)}}});
+    let mut facts = Facts { worker, ..facts(&[&admission, replay], &json!({})) };
+    let mark = run_mark(&facts.replay);
+    facts.replay.metadata.annotations.get_or_insert_default().insert(HAS_RUN.to_owned(), mark);
+    facts
 }
 
 fn progress(fields: Value) -> Value {
@@ -125,9 +127,6 @@ fn assert_step(facts: &Facts, expected: &str) {
         ReplayStep::Admit(allowance) => {
             (format!("Admit {:?} {:?}", allowance.by, allowance.max_messages), "")
         }
-        ReplayStep::CleanUp { record, has_run } => {
-            (format!("CleanUp record={} has_run={has_run}", record.is_some()), "")
-        }
         other => (format!("{other:?}"), ""),
     };
     let (expected_head, part) = expected.split_once(": ").unwrap_or((expected, ""));
@@ -152,7 +151,7 @@ fn assert_step(facts: &Facts, expected: &str) {
 #[case(json!({"spec": {"deadline": "90s"}}), not_ready("BrokerUnreachable"), "End PreflightFailed")]
 #[case::the_replay_is_the_cure(json!({}), not_ready("DeadLettersStuck"), "Plan")]
 #[case::the_replay_is_the_cure(json!({}), not_ready("QueueNotEmpty"), "Plan")]
-#[case(json!({"spec": {"to": {"discard": {}}}}), json!({}), "End InvalidSpec: ParkingLot and not Discard")]
+#[case(json!({"spec": {"to": {"origin": {}}}}), json!({}), "End InvalidSpec: Discard and not Origin")]
 #[case::the_rate_is_capped(json!({"spec": {"pace": {"messagesPerSecond": 10}}}), policy(json!({"maxRate": 9})), "Plan")]
 #[case::the_default_rate_gives_way(json!({}), policy(json!({"maxRate": 9})), "Plan")]
 #[case(json!({"spec": {"from": {"quarantine": {"category": "other"}}}}), json!({}), "End InvalidSpec: other")]
@@ -184,18 +183,29 @@ fn accepted_replay_waits_for_its_pipeline_unless_it_is_deleted(
 
 #[test]
 fn a_replay_never_runs_twice() {
-    let new = facts(&[], &json!({}));
-    let mut in_config_map = new.clone();
-    in_config_map.finished.add(&new.replay, None);
-    assert_step(&in_config_map, "End AlreadyRun: has run before");
+    let first = facts(&[], &json!({})).replay;
+    let corrected = json!({"spec": {"justification": "a corrected typo", "ttlAfterFinished": "1h"}});
+    let mut again = facts(&[&corrected], &json!({}));
+    again.finished.history.add_run(first.run_hash(), None);
+    assert_step(&again, "End AlreadyRun: has run before");
 
-    let hash = status_records::spec_hash(&new.replay.spec);
+    let copy = json!({"metadata": {"uid": "restored", "annotations": {HAS_RUN: run_mark(&first)}}});
+    assert_step(&facts(&[&copy], &json!({})), "End AlreadyRun: from a backup");
+}
+
+#[test]
+fn replay_with_another_selection_is_a_new_one() {
+    let mut other = facts(&[&json!({"spec": {"select": {"limit": 3}}})], &json!({}));
+    other.finished.history.add_run(facts(&[], &json!({})).replay.run_hash(), None);
+    assert_step(&other, "Plan");
+}
+
+#[test]
+fn replay_in_the_status_of_an_earlier_version_never_runs_again() {
+    let hash = format!("{:x}", Sha256::digest(facts(&[], &json!({})).replay.spec.immutable()));
     let record =
         json!({"name": "r", "specHash": hash, "result": "Completed", "finished": ago(HOUR), "moved": 7});
-    assert_step(&facts(&[], &json!({"status": {"replays": [record]}})), "End AlreadyRun: moved 7 messages");
-
-    let copy = json!({"metadata": {"uid": "restored", "annotations": {HAS_RUN: status_records::run_mark(&new.replay)}}});
-    assert_step(&facts(&[&copy], &json!({})), "End AlreadyRun: from a backup");
+    assert_step(&facts(&[], &json!({"status": {"replays": [record]}})), "End AlreadyRun: has run before");
 }
 
 #[rstest]
@@ -241,14 +251,9 @@ fn failed_plan_is_retried_only_if_transient_and_before_the_deadline(
     assert_step(&facts, expected);
 }
 
-#[rstest]
-#[case(HOUR, 0)]
-#[case(200, 1)]
-fn a_finished_plan_is_saved_with_a_finding_after_a_takeover(
-    #[case] taken_over: i64,
-    #[case] findings: usize,
-) {
-    let mut facts = facts(&[], &json!({"status": {"takenOver": ago(taken_over)}}));
+#[test]
+fn a_finished_plan_is_saved() {
+    let mut facts = facts(&[], &json!({}));
     facts.planning.plan = planned(&json!({}), &json!({}))
         .replay
         .status
@@ -256,33 +261,7 @@ fn a_finished_plan_is_saved_with_a_finding_after_a_takeover(
         .plan
         .map(|shown| NewPlan { shown, messages: None });
     let Break(ReplayStep::SavePlan(plan)) = decide(&facts) else { panic!("{:?}", decide(&facts)) };
-    assert_eq!((plan.shown.matching, plan.shown.findings.len()), (60, findings));
-}
-
-#[rstest]
-#[case::first_owner(json!({}), false)]
-#[case::inherited_history(json!({"takenOver": ago(HOUR), "takenOverFrom": "unknown"}), true)]
-fn successor_of_an_unused_pipeline_waits_only_for_an_unknown_history(
-    #[case] status: Value,
-    #[case] waits: bool,
-) {
-    let unused = facts(&[], &json!({"metadata": {"uid": "unused"}, "status": status})).pipeline.unwrap();
-    let mut facts = facts(&[], &json!({"status": {"takenOver": ago(200), "takenOverFrom": "unused"}}));
-    facts.finished.add_unused(&unused);
-    let finding = facts.finished.takeover_finding(&facts.replay, &facts.pipeline.unwrap());
-    let advice = format!("create it again after {}", ago(-100).0);
-    assert_eq!(finding.map(|finding| finding.message.contains(&advice)), waits.then_some(true));
-}
-
-#[rstest]
-#[case(json!({}), "End ApprovalUnverifiable: the finding, which the operator can't verify")]
-#[case(policy(json!({"requireApproval": true})), "End ApprovalUnverifiable: the finding; no policies")]
-fn takeover_asks_for_policies_only_if_the_pipeline_uses_approvals(
-    #[case] pipeline: Value,
-    #[case] expected: &str,
-) {
-    let facts = planned(&with_finding("Warning", "MayHaveRun", 1), &pipeline);
-    assert_step(&Facts { unverifiable: no_policies(), ..facts }, expected);
+    assert_eq!((plan.shown.matching, plan.shown.findings.len()), (60, 0));
 }
 
 #[rstest]
@@ -534,23 +513,25 @@ fn ended(result: &str, replay: &Value) -> Facts {
 }
 
 #[rstest]
-#[case("Stopped", json!({"status": {"admission": {"by": "Budget", "time": ago(90)}}}), "record=true has_run=true")]
-#[case("Cancelled", json!({"spec": {"cancel": true}}), "record=true has_run=true")]
-#[case("Completed", json!({}), "record=false has_run=true")]
-#[case("ScanLimitReached", json!({}), "record=false has_run=true")]
-#[case("Completed", json!({"spec": {"dryRun": true}}), "record=false has_run=false")]
-#[case("PreflightFailed", json!({}), "record=false has_run=false")]
+#[case("Stopped", json!({"status": {"admission": {"by": "Budget", "time": ago(90)}}}), true)]
+#[case("Cancelled", json!({"spec": {"cancel": true}}), true)]
+#[case("Completed", json!({}), true)]
+#[case("ScanLimitReached", json!({}), true)]
+#[case("Completed", json!({"spec": {"dryRun": true}}), false)]
+#[case("PreflightFailed", json!({}), false)]
 fn an_ended_replay_is_remembered_unless_it_may_be_created_again(
     #[case] result: &str,
     #[case] replay: Value,
-    #[case] expected: &str,
+    #[case] has_run: bool,
 ) {
-    assert_step(&ended(result, &replay), &format!("CleanUp {expected}"));
+    let facts = ended(result, &replay);
+    assert_step(&facts, "CleanUp");
+    assert_eq!(counts_as_run(&facts.replay), has_run);
 }
 
 #[rstest]
 #[case("InvalidSpec", json!({}), "Idle(None)")]
-#[case("Completed", json!({}), "MarkAsRun")]
+#[case("Completed", json!({}), "Remember")]
 #[case("InvalidSpec", json!({"metadata": {"generation": 2}}), "Wait InvalidSpec: over")]
 #[case("InvalidSpec", json!({"spec": {"ttlAfterFinished": "90s"}}), "Idle(Some(30s))")]
 #[case("InvalidSpec", json!({"spec": {"ttlAfterFinished": "1m"}}), "Delete")]

@@ -24,12 +24,17 @@ pub(super) async fn pass(object: &RetryPipeline, context: &Context) -> Result<Cl
             report::left_behind(object, context, &why).await;
             Ok(CleanupNext::Release)
         }
-        Ok(StreamDeletion::NotEmpty { .. }) => {
-            let message = format!(
-                "dead letters or uncollected failures are left: replay or discard them with `redrive replay --broker \
+        Ok(deletion @ (StreamDeletion::NotEmpty { .. } | StreamDeletion::HasOriginals { .. })) => {
+            let message = match deletion {
+                StreamDeletion::HasOriginals { stream, .. } => format!(
+                    "the stream {stream} has originals: wait until they expire, purge it, or set deletionPolicy to Retain"
+                ),
+                _ => format!(
+                    "dead letters or uncollected failures are left: replay or discard them with `redrive replay --broker \
                  URL --queue {}`, or set deletionPolicy to Retain to keep the streams",
-                object.spec.dead_letter_name()
-            );
+                    object.spec.dead_letter_name()
+                ),
+            };
             let mut next = object.status.clone().unwrap_or_default();
             next.cleanup = None;
             let updates = conditions::of_deletion(PipelineReason::QueueNotEmpty, &message);
@@ -69,7 +74,7 @@ async fn delete_if_empty(object: &RetryPipeline, context: &Context) -> Result<St
     let owner = takeover::owner_name(object, context);
     let mode = StreamDeletionMode { with_messages: false, dry_run: false };
     let deletion = collector.delete(&queue, &owner, mode, &tasks.term).await.map_err(VhostError::Broker)?;
-    if matches!(deletion, StreamDeletion::NotEmpty { .. }) {
+    if matches!(deletion, StreamDeletion::NotEmpty { .. } | StreamDeletion::HasOriginals { .. }) {
         tasks.keep_running(&uid, &broker, &queue).await;
     }
     Ok(deletion)

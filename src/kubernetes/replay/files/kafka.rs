@@ -22,8 +22,14 @@ struct KafkaConnectionFile {
 }
 
 pub(super) fn encode(endpoint: &KafkaEndpoint, options: &KafkaOptions) -> Vec<u8> {
-    let KafkaOptions { consumer_group, ledger_topic, dead_letter_topics, ledger_file: _, ledger_names: _ } =
-        options.clone();
+    let KafkaOptions {
+        consumer_group,
+        ledger_topic,
+        dead_letter_topics,
+        ledger_file: _,
+        ledger_names: _,
+        undone_replay: _,
+    } = options.clone();
     let secret = endpoint.to_secret().into_iter().map(|(key, value)| (key, ByteString(value))).collect();
     let external_id = endpoint.external_id().map(str::to_owned);
     let file = KafkaConnectionFile { secret, consumer_group, ledger_topic, dead_letter_topics, external_id };

@@ -108,7 +108,7 @@ impl Account {
             !says("no message was moved") || self.stayed.len() == DEAD_LETTERS,
             "some messages have moved"
         );
-        let names_archive = says("The originals are in") || says("To restore the originals");
+        let names_archive = says("To restore the originals");
         ensure!(names_archive != self.archived.is_empty(), "the result must name the archive");
         ensure!(lost.is_empty() || says("not verified"), "the result does not say how messages can be lost");
         ensure!(code != 0 || self.stayed.is_empty(), "it exits with 0 although messages have stayed");

@@ -283,6 +283,7 @@ impl Start {
             takes_turns: false,
             audited: Some(AuditedFields::default()),
             journal: Some(&self.memory),
+            keeper: None,
         };
         let driven = drive(run, transfer, &ReportingHost(reports), steering).await;
         match (driven.parts[0].end(), driven.failure) {

@@ -4,6 +4,7 @@
 //! [`CLAIM_LEASE`], so no clocks are compared. A holder that was frozen finds that out with its next entry, and has by then
 //! repeated at most one window.
 
+use super::entry::{EntryDetails, LedgerMove};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -171,7 +172,7 @@ impl LedgerClaim {
     }
 
     fn to_entry(&self, event: LedgerEvent) -> LedgerEntry {
-        LedgerEntry { about: self.about.clone(), event }
+        LedgerEntry { details: Default::default(), about: self.about.clone(), event }
     }
 
     /// Shares the entries that only the file has.
@@ -180,7 +181,7 @@ impl LedgerClaim {
         let local = file.ledger.read(self.about.clone()).await?.settled;
         let mut shared = self.topic.shared.lock().await;
         let entries = SettledRanges::default().extended(local.without(&shared.contents.settled).identities());
-        self.append(&mut shared, "file", 0, entries).await
+        self.append(&mut shared, "file", 0, entries.into_iter().map(|ranges| (None, ranges)).collect()).await
     }
 
     /// Replaces many entries by few, without the offsets that have expired. The old ones are removed last.
@@ -192,7 +193,7 @@ impl LedgerClaim {
         if keys.len() <= surplus {
             return Ok(());
         }
-        let merged = SettledRanges::default().extended(shared.contents.settled.identities());
+        let merged = shared.contents.moves.to_entries(&shared.contents.settled);
         if keys.len() <= merged.len() + surplus {
             return Ok(());
         }
@@ -221,15 +222,18 @@ impl LedgerClaim {
         shared: &mut SharedLedger,
         series: &str,
         first: u64,
-        entries: Vec<SettledRanges>,
+        entries: Vec<(Option<LedgerMove>, SettledRanges)>,
     ) -> Result<(), LedgerError> {
         // The offsets of a deleted topic must not be recorded for its successor.
         self.check_ledger(shared)?;
         let mut records = Vec::new();
-        for (number, ranges) in (first..).zip(entries) {
-            records.push(
-                shared.to_record(&format!("{}/{series}/{number}", self.name), LedgerEvent::Settled(ranges)),
-            );
+        for (number, (by, ranges)) in (first..).zip(entries) {
+            let name = format!("{}/{series}/{number}", self.name);
+            records.push(shared.to_detailed_record(
+                &name,
+                LedgerEvent::Settled(ranges),
+                EntryDetails { by, ..EntryDetails::default() },
+            ));
         }
         let written = shared.append(&self.producer, records).await;
         if matches!(written, Err(BrokerError::NotFound { .. })) {
@@ -243,7 +247,14 @@ impl LedgerClaim {
     ///
     /// # Errors
     /// [`BrokerError::InUse`] if another replay has taken over. The records are listed nevertheless.
-    pub(crate) async fn settle(&self, mut records: Vec<RecordIdentity>) -> Result<(), LedgerError> {
+    pub(crate) async fn settle(
+        &self,
+        mut records: Vec<RecordIdentity>,
+        by: &LedgerMove,
+    ) -> Result<(), LedgerError> {
+        if self.topic.undone_replay.is_some() {
+            return self.reopen(records, &by.kept_for.describe_users().unwrap_or_default()).await.map(drop);
+        }
         records.sort_unstable();
         if let Some(file) = &self.file {
             let to_entry = |ranges| self.to_entry(LedgerEvent::Settled(ranges));
@@ -261,6 +272,7 @@ impl LedgerClaim {
         if let Some(open) = entries.last().filter(|entry| entry.count_gaps() < MAX_REWRITTEN_GAPS) {
             *last = OpenEntry { number: last.number - 1, ranges: open.clone() };
         }
+        let entries = entries.into_iter().map(|ranges| (Some(by.clone()), ranges)).collect();
         self.append(&mut *self.topic.shared.lock().await, "settled", first, entries).await
     }
 

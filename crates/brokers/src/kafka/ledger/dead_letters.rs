@@ -1,5 +1,7 @@
 //! A dead-letter topic with its ledger, and with the caches that outlast a single read.
 
+use super::entry::{EntryDetails, LedgerEvent, SettledRanges};
+use crate::interface::RunMarks;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -58,6 +60,7 @@ impl DeadLetterTopics {
             schemas: self.schemas.clone(),
             name: name.to_owned(),
             group: self.options.consumer_group.clone(),
+            undone_replay: self.options.undone_replay.clone(),
             shared: AsyncMutex::new(SharedLedger::of_topic(self.client.clone(), name, &self.options)),
             file: self.options.ledger_file.clone().map(LedgerFile::new),
             last_holder: Arc::default(),
@@ -72,6 +75,8 @@ pub struct DeadLetterTopic {
     pub schemas: SchemaReader,
     name: String,
     group: Option<String>,
+    /// The replay whose settled records take the place of the dead letters.
+    pub(super) undone_replay: Option<String>,
     pub(super) shared: AsyncMutex<SharedLedger>,
     pub(super) file: Option<LedgerFile>,
     /// The name in this client's last claim. It is locked for as long as that claim is in use.
@@ -154,6 +159,28 @@ impl DeadLetterTopic {
         Ok(status)
     }
 
+    pub(crate) async fn read_run_marks(&self) -> Result<RunMarks, BrokerError> {
+        let topic = self.describe().await?;
+        let mut shared = self.shared.lock().await;
+        shared.refresh(&identify(&topic)).await?;
+        Ok(shared.contents.run_marks.clone())
+    }
+
+    /// It needs no claim, because it hides no record.
+    pub(crate) async fn write_run_marks(&self, marks: &RunMarks) -> Result<(), BrokerError> {
+        if self.create_ledger().await?.access != LedgerAccess::Writable {
+            return Ok(());
+        }
+        let mut shared = self.shared.lock().await;
+        let details = EntryDetails { finished_replays: Some(marks.to_text()), ..EntryDetails::default() };
+        let record = shared.to_detailed_record(
+            "finished-replays",
+            LedgerEvent::Settled(SettledRanges::default()),
+            details,
+        );
+        shared.append(&self.client.ledger_producer(), vec![record]).await
+    }
+
     /// Reads no record of the dead-letter topic.
     pub async fn snapshot(&self) -> Result<TopicSnapshot, LedgerError> {
         let topic = self.describe().await?;
@@ -176,6 +203,12 @@ impl DeadLetterTopic {
         // What is known is copied first, so that only a truncated log can end before it.
         let KnownLedger { status: mut ledger, settled, mut only_in_file } =
             self.read_ledgers(identify(&topic)).await?;
+        let undone = match &self.undone_replay {
+            Some(replay) => Some(
+                self.shared.lock().await.contents.moves.hidden_by(replay).into_surviving(&Default::default()),
+            ),
+            None => None,
+        };
         let mut cache = self.cache.lock().await;
         let ranges = cache.refresh(&self.client, &topic).await?;
         let is_replaying = self.last_holder.try_lock().is_err();
@@ -190,8 +223,13 @@ impl DeadLetterTopic {
         let mut all = OffsetSet::default();
         all.try_extend(ranges.clone())?;
         let total = all.count();
-        let unsettled = all.without(&settled);
+        let mut unsettled = all.clone().without(&settled);
         ledger.settled = total - unsettled.count();
+        if let Some(undone) = undone {
+            // Only the offsets that still have their settled record count.
+            let surviving = all.without(&unsettled);
+            unsettled = surviving.clone().without(&surviving.without(&undone));
+        }
         only_in_file.remove_expired(&ranges);
         ledger.only_in_file = only_in_file.count();
         let mut index = cache.index.lock();

@@ -1,5 +1,6 @@
 //! The stored format of the ledger: JSON, as a record of its topic or a line of its file.
 
+use redrive_dead_letter::kept::KeptFor;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -36,6 +37,31 @@ pub(super) struct LedgerEntry {
     #[serde(flatten)]
     pub(super) about: TopicIdentity,
     pub(super) event: LedgerEvent,
+    #[serde(flatten)]
+    pub(super) details: EntryDetails,
+}
+
+/// What an entry has in addition to its event. Versions that don't know a field ignore it, but refuse an unknown event.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct EntryDetails {
+    /// The replay that has settled the records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) by: Option<LedgerMove>,
+    /// The run marks of the topic's pipelines. Such an entry settles no records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) finished_replays: Option<String>,
+}
+
+/// One session of a replay or discard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LedgerMove {
+    /// When it began, which also identifies it.
+    pub(crate) time: Timestamp,
+    /// As `namespace/name`.
+    pub(crate) replay: String,
+    #[serde(flatten)]
+    pub(crate) kept_for: KeptFor,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,6 +163,11 @@ impl SettledRanges {
         })
     }
 
+    pub(super) fn contains(&self, record: RecordPosition) -> bool {
+        self.ranges()
+            .any(|(partition, offsets, _)| partition == record.partition && offsets.contains(&record.offset))
+    }
+
     pub(super) fn ranges(&self) -> impl Iterator<Item = (i32, Range<i64>, i32)> {
         self.0.iter().flat_map(|(&partition, ranges)| {
             ranges
@@ -188,7 +219,7 @@ mod tests {
         ];
         for (event, json) in events {
             let about = TopicIdentity { topic: "dlt".to_owned(), topic_id: "id".to_owned() };
-            let entry = LedgerEntry { about, event };
+            let entry = LedgerEntry { details: Default::default(), about, event };
             let json = format!(r#"{{"topic":"dlt","topicId":"id","event":{json}}}"#);
             assert_eq!(entry.to_json(), json.as_bytes());
             assert!(entry.to_json().starts_with(ENTRY_PREFIX));

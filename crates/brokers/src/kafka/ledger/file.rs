@@ -90,7 +90,14 @@ impl LedgerFile {
             // Removes the half line of a killed writer.
             file.set_len(cursor.position)?;
             if cursor.contents.started.is_none() {
-                append(&file, &[LedgerEntry { about, event: LedgerEvent::Started(Timestamp::now()) }])?;
+                append(
+                    &file,
+                    &[LedgerEntry {
+                        details: Default::default(),
+                        about,
+                        event: LedgerEvent::Started(Timestamp::now()),
+                    }],
+                )?;
                 File::open(path::absolute(&ledger.path)?.with_file_name("."))?.sync_all()?;
             }
             Ok(Some(LockedFile { ledger, file: Arc::new(file) }))

@@ -1,5 +1,6 @@
 //! Restores records that the topic still has, by an entry in the ledger instead of a copy.
 
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use super::error::LedgerError;
 use super::offset_set::OffsetSet;
 use super::settled::RecordIdentity;
 use super::snapshot::TopicSnapshot;
-use crate::interface::{BrokerError, LoggedMessage, RecordedReopening, ReopenOutcome};
+use crate::interface::{BrokerError, LoggedEvent, LoggedMessage, ReopenOutcome};
 
 /// How long a restore waits for a running replay. It always outwaits the claim of a killed one.
 const CLAIM_WAIT: Duration = Duration::from_secs(5);
@@ -69,28 +70,34 @@ impl DeadLetterTopic {
         Ok(offsets)
     }
 
-    /// When and by whom the records with these ids were reopened.
-    pub async fn reopenings(&self, ids: &[String]) -> Result<Vec<RecordedReopening>, LedgerError> {
+    /// When and by whom the records with these ids were settled and reopened.
+    pub async fn logged_events(&self, ids: &[String]) -> Result<Vec<LoggedEvent>, LedgerError> {
         let about = identify(self.snapshot().await?.topic());
-        let mut all = self.shared.lock().await.contents.reopenings.clone();
-        if let Some(file) = &self.file {
-            all.extend(file.read(about).await?.reopenings);
-        }
+        let mut reopenings = match &self.file {
+            Some(file) => file.read(about).await?.reopenings,
+            None => Default::default(),
+        };
+        let contents = &self.shared.lock().await.contents;
+        reopenings.extend(contents.reopenings.clone());
         let mut found = Vec::new();
-        for id in ids {
-            let Some(RecordPosition { partition, offset }) = RecordPosition::from_id(id) else { continue };
-            for reopening in all.values() {
-                if reopening
-                    .records
-                    .ranges()
-                    .any(|(own, offsets, _)| own == partition && offsets.contains(&offset))
-                {
-                    found.push(RecordedReopening {
-                        id: id.clone(),
-                        time: reopening.time,
-                        by: reopening.by.clone(),
-                    });
-                }
+        for (id, record) in ids.iter().filter_map(|id| Some((id, RecordPosition::from_id(id)?))) {
+            for by in contents.moves.of_record(record) {
+                found.push(LoggedEvent {
+                    id: id.clone(),
+                    time: by.time,
+                    replay: Some(by.replay.clone()),
+                    kept_for: by.kept_for.clone(),
+                });
+            }
+            for reopening in reopenings.values().filter(|reopening| reopening.records.contains(record)) {
+                let requested_by = Some(reopening.by.clone());
+                let kept_for = KeptFor {
+                    operation: KeptOperation::Undo,
+                    requested_by,
+                    approved_by: None,
+                    justification: String::new(),
+                };
+                found.push(LoggedEvent { id: id.clone(), time: reopening.time, replay: None, kept_for });
             }
         }
         Ok(found)

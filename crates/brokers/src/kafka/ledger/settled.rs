@@ -73,6 +73,10 @@ impl SettledRecords {
         self.by_epoch.get(&record.leader_epoch).is_some_and(|offsets| offsets.contains(record.position))
     }
 
+    pub(super) fn has_position(&self, position: RecordPosition) -> bool {
+        self.by_epoch.values().any(|offsets| offsets.contains(position))
+    }
+
     pub(super) fn add_checksums(&mut self, records: impl IntoIterator<Item = RecordIdentity>) {
         for record in records.into_iter().filter(|record| record.checksum.is_some()) {
             let last = self.last.entry((record.position.partition, record.leader_epoch)).or_insert(record);

@@ -3,6 +3,7 @@
 //! Entries name their dead-letter topics by id, so several topics can share a ledger. If the ledger loses its last
 //! entries, their records count as dead letters again, except in a process that has already read those entries.
 
+use super::entry::EntryDetails;
 use std::collections::BTreeMap;
 
 use redrive_dead_letter::kafka::record::NewRecord;
@@ -245,7 +246,16 @@ impl SharedLedger {
 
     /// Compaction keeps the last entry of each `name`.
     pub(super) fn to_record(&self, name: &str, event: LedgerEvent) -> NewRecord {
-        let entry = LedgerEntry { about: self.contents.about.clone(), event };
+        self.to_detailed_record(name, event, EntryDetails::default())
+    }
+
+    pub(super) fn to_detailed_record(
+        &self,
+        name: &str,
+        event: LedgerEvent,
+        details: EntryDetails,
+    ) -> NewRecord {
+        let entry = LedgerEntry { details, about: self.contents.about.clone(), event };
         NewRecord { key: Some(self.to_key(name)), value: Some(entry.to_json()), headers: Vec::new() }
     }
 

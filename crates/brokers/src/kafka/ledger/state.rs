@@ -1,5 +1,7 @@
 //! What the entries of a ledger say about one dead-letter topic. Pure.
 
+use super::moves::LedgerMoves;
+use crate::interface::RunMarks;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
@@ -18,6 +20,8 @@ pub(super) struct LedgerContents {
     pub(super) about: TopicIdentity,
     pub(super) started: Option<Timestamp>,
     pub(super) settled: SettledRecords,
+    pub(super) moves: LedgerMoves,
+    pub(super) run_marks: RunMarks,
     /// No merge replaces them: a reader that has missed one would keep its records hidden.
     pub(super) reopenings: Reopenings,
     pub(super) holder: Option<String>,
@@ -65,8 +69,8 @@ impl LedgerContents {
             self.foreign_keys.insert(key);
             return;
         };
-        let is_replaceable =
-            !entry.about.applies_to(&self.about) || matches!(entry.event, LedgerEvent::Settled(_));
+        let is_replaceable = !entry.about.applies_to(&self.about)
+            || matches!(entry.event, LedgerEvent::Settled(_)) && entry.details.finished_replays.is_none();
         if entry.about.topic == self.about.topic && is_replaceable {
             self.replaceable_keys.insert(key);
         }
@@ -87,9 +91,14 @@ impl LedgerContents {
             LedgerEvent::Settled(settled) => {
                 self.settled.try_extend(settled.ranges())?;
                 self.settled.add_checksums(settled.last_records());
+                entry.details.by.iter().try_for_each(|by| self.moves.add(by, settled))?;
+                if let Some(text) = &entry.details.finished_replays {
+                    self.run_marks = std::mem::take(&mut self.run_marks).with_text(text);
+                }
             }
             LedgerEvent::Reopened(reopening) => {
                 self.settled.remove_ranges(reopening.records.ranges())?;
+                self.moves.reopen(&reopening.records)?;
                 self.reopenings.insert(reopening.time, reopening.clone());
             }
         }

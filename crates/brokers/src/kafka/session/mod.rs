@@ -4,6 +4,7 @@ mod consumer;
 mod leaders;
 mod publisher;
 
+use super::ledger::LedgerMove;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -34,8 +35,7 @@ pub trait RecordPlacement: Send + Sync {
 }
 
 pub struct SessionSetup {
-    /// The replay as `namespace/name`.
-    pub replay: String,
+    pub(super) by: LedgerMove,
     pub topic: Arc<DeadLetterTopic>,
     pub context: Arc<dyn TopicContext>,
     pub placement: Arc<dyn RecordPlacement>,
@@ -83,7 +83,7 @@ impl DeadLetterLog for KafkaSession {
 
     fn take_claim(&self, wait: Duration) -> BoxFuture<'_, Result<LedgerClaim, ScanError>> {
         Box::pin(async move {
-            let SessionSetup { replay, topic, end_offsets, first_ledger_id, .. } = &self.setup;
+            let SessionSetup { by, topic, end_offsets, first_ledger_id, .. } = &self.setup;
             if !self.setup.has_exact_plan {
                 *self.leaders.lock().await = Some(PartitionLeaders::read(&topic.client, topic.name()).await?);
             }
@@ -92,7 +92,8 @@ impl DeadLetterLog for KafkaSession {
                 ..planned
             });
             let producer = self.ledger_producer.clone();
-            let claim = LedgerClaim::take(topic.clone(), producer, replay, planned.as_ref(), wait).await?;
+            let claim =
+                LedgerClaim::take(topic.clone(), producer, &by.replay, planned.as_ref(), wait).await?;
             if let Some(id) = &claim.ledger_id {
                 first_ledger_id.get_or_init(|| id.clone());
             }
@@ -155,7 +156,7 @@ impl DeadLetterLog for KafkaSession {
             if let Some(leaders) = &mut *self.leaders.lock().await {
                 leaders.check(&self.setup.topic.client).await?;
             }
-            Ok(claim.settle(records).await?)
+            Ok(claim.settle(records, &self.setup.by).await?)
         })
     }
 

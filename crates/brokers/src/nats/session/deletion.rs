@@ -43,6 +43,9 @@ impl StreamEntry {
     async fn find_filter(&self, stream: &DeadLetterStream) -> Result<Option<String>, NatsError> {
         let DeadLetterStream { client, name, consumer, .. } = stream;
         let Some(consumer) = consumer else { return Ok(None) };
+        if stream.has_originals {
+            return Ok(Some(self.subject.clone()));
+        }
         match consumer.find_author(&self.subject) {
             DeadLetterAuthor::Redrive => Ok(Some(self.subject.clone())),
             DeadLetterAuthor::Consumer { id, .. } => {

@@ -1,5 +1,8 @@
 //! Publishes a replayed message to the application's stream, and checks the answer.
 
+use crate::nats::dead_letters::DeadLetterStream;
+use crate::nats::writer::random_id;
+use redrive_dead_letter::nats::format::PublishRefusal;
 use std::sync::Arc;
 
 use futures::FutureExt;
@@ -21,9 +24,10 @@ pub(super) async fn start_publish(
     let client = &setup.stream.client;
     let Outgoing { origin, routing_key, properties, body, .. } = &pending.message;
     let reject = |why| Ok(ready(Ok(LogAnswer::Rejected(why))).boxed());
-    let Some(consumer) =
-        setup.target.as_ref().filter(|name| !pending.is_original && *routing_key == name.work_queue())
-    else {
+    if let Some(dlq) = setup.stream.undo_target() {
+        return start_undo(&dlq, pending).await;
+    }
+    let Some(consumer) = setup.target.as_ref().filter(|name| *routing_key == name.work_queue()) else {
         return reject(format!("{routing_key:?} is not the consumer of this queue"));
     };
     let defer = || Ok(ready(Ok(LogAnswer::Deferred(pending.clone()))).boxed());
@@ -46,6 +50,24 @@ pub(super) async fn start_publish(
     }
     let answer = client.start_publish(&message).await.unwrap_or_else(|error| ready(Err(error)).boxed());
     let stream = consumer.stream().to_owned();
+    Ok(answer.map(move |answer| check_answer(answer, &stream, pending)).boxed())
+}
+
+async fn start_undo(
+    dlq: &DeadLetterStream,
+    pending: Arc<PendingPublish>,
+) -> Result<PendingAnswer, BrokerError> {
+    let Outgoing { origin, properties, body, .. } = &pending.message;
+    let max_bytes = dlq.client.max_payload().await?;
+    let id = random_id()?;
+    let restore =
+        |consumer| NewStreamMessage::restored(consumer, id, origin, properties, body.clone(), max_bytes);
+    let message = match dlq.consumer.as_ref().map_or(Err(PublishRefusal::Subject), restore) {
+        Ok(message) => message,
+        Err(why) => return Ok(ready(Ok(LogAnswer::Rejected(why.to_string()))).boxed()),
+    };
+    let answer = dlq.client.start_publish(&message).await.unwrap_or_else(|error| ready(Err(error)).boxed());
+    let stream = dlq.name.clone();
     Ok(answer.map(move |answer| check_answer(answer, &stream, pending)).boxed())
 }
 
@@ -78,7 +100,6 @@ fn check_answer(
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::AtomicBool;
 
     use redrive_dead_letter::message::{MessageOrigin, Properties};
 
@@ -102,13 +123,7 @@ mod tests {
             properties: Properties::default(),
             body: Vec::new(),
         };
-        let pending = PendingPublish {
-            message,
-            replay_id: String::new(),
-            original: None,
-            is_original: false,
-            is_kept: AtomicBool::default(),
-        };
+        let pending = PendingPublish { message, replay_id: String::new() };
         let ack = PublishAck { stream: stream.to_owned(), sequence, duplicate };
         let answer = check_answer(Ok(ack), "ORDERS", Arc::new(pending));
         assert_eq!(matches!(answer, Ok(LogAnswer::Stored)), is_confirmed);

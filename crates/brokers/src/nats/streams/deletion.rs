@@ -1,5 +1,6 @@
 //! Deletes a pipeline's streams. The server has no conditional delete, so the DLQ is closed before its last count.
 
+use redrive_dead_letter::nats::format::desired::OWNER_KEY;
 use redrive_dead_letter::nats::format::desired::StreamRole;
 use redrive_dead_letter::nats::format::{NatsHeaders, NewStreamMessage, StreamConfig};
 
@@ -18,7 +19,18 @@ pub(crate) async fn delete_streams(
     mode: StreamDeletionMode,
 ) -> Result<StreamDeletion, BrokerError> {
     let snapshot = streams.read().await?;
+    let originals = match streams.client.stream_info(&streams.name.originals_stream()).await {
+        // The permissions for earlier versions don't cover that stream, which then does not exist either.
+        Err(error) if error.kind == NatsErrorKind::Forbidden => None,
+        found => found?.filter(|stream| stream.config.metadata.contains_key(OWNER_KEY)),
+    };
     if !mode.with_messages {
+        if let Some(kept) = originals.as_ref().filter(|stream| stream.state.messages > 0) {
+            return Ok(StreamDeletion::HasOriginals {
+                stream: kept.config.name.clone(),
+                messages: kept.state.messages,
+            });
+        }
         let refusal = match snapshot.stream(StreamRole::DeadLetters) {
             Some(queue) if !mode.dry_run => close_if_empty(streams, &snapshot, &queue.config).await?,
             _ => check_empty(&snapshot),
@@ -28,6 +40,12 @@ pub(crate) async fn delete_streams(
         }
     }
     let mut deleted = Vec::new();
+    if let Some(stream) = originals {
+        if !mode.dry_run {
+            streams.writer()?.delete_stream(&stream.config.name).await?;
+        }
+        deleted.push(stream.config.name);
+    }
     for role in DELETION_ORDER {
         let Some(stream) = snapshot.stream(role) else { continue };
         if role == StreamRole::Recent && streams.is_recent_shared().await? {

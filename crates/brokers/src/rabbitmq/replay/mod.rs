@@ -7,6 +7,7 @@ mod channels;
 mod confirms;
 mod exit_check;
 pub mod lock;
+pub(super) mod originals;
 mod other_clients;
 mod pass_end;
 mod plan_check;

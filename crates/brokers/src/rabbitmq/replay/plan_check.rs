@@ -1,6 +1,7 @@
 //! Checks the queues and exchanges that a run touches, for its plan and again before its start.
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::TargetExits;
 use redrive_replay::exits::{OutgoingMessages, RunDepth, TargetExit};
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::exit_findings::exit_findings;
@@ -93,7 +94,7 @@ impl<'a> ObjectCheck<'a> {
         object_findings(&self.objects, &self.refusals, exits, *asked, guard, *names)
     }
 
-    /// Reads the exits of the target. `None` for a discard that keeps no originals.
+    /// Reads the exits of the target. `None` for a discard.
     pub(super) async fn watch_target(
         &self,
         messages: OutgoingMessages,
@@ -117,8 +118,6 @@ impl<'a> ObjectCheck<'a> {
         let depths = self.reader.depths(listed.counted_queues()).await?;
         let mut findings = exit_findings(&listed, &watch.permit(&depths, RunDepth::default()));
         let is_reported = |code| match code {
-            // The queue for the originals has a check of its own, which covers more than its exits.
-            FindingCode::OriginalsQueue => false,
             // Even if no message can move, the start would take an unreported missing route for a change.
             FindingCode::NoDeadLetterExchange => true,
             _ => !messages.is_empty() || messages.has_over_limit,
@@ -126,21 +125,6 @@ impl<'a> ObjectCheck<'a> {
         findings.retain(|finding| is_reported(finding.code));
         listed.exits.retain(|exit| is_reported(exit.code));
         Ok((listed.exits, findings))
-    }
-
-    pub(super) async fn originals_problem(&self) -> Result<Option<&'static str>, BrokerError> {
-        let Some(queue) = self.settings.originals_queue() else { return Ok(None) };
-        let is_own = self.settings.edit.as_ref().is_some_and(|edit| edit.uses_parking_lot);
-        self.reader.originals_queue_problem(queue, is_own).await
-    }
-
-    /// The operator declares Redrive's own queue, but not for a dry run.
-    async fn planned_originals_problem(&self) -> Result<Option<&'static str>, BrokerError> {
-        let is_declared = self.settings.edit.as_ref().is_some_and(|edit| edit.retention.is_some());
-        Ok(self
-            .originals_problem()
-            .await?
-            .filter(|why| !is_declared || *why != PreflightReader::MISSING_QUEUE))
     }
 }
 
@@ -176,10 +160,12 @@ impl PlanCheck for ObjectCheck<'_> {
                 let message = format!("a message that fails again would be dropped, because {problem}");
                 findings.push(Finding::error(FindingCode::FailuresDropped, message));
             }
+            let exits = TargetExits { exits, ..TargetExits::default() };
             Ok(PlanFindings {
                 hashed: self.object_findings(findings),
-                exits: Some(exits),
-                originals_problem: self.planned_originals_problem().await?,
+                may_lose_messages: exits.may_lose_messages(),
+                exits: Some(exits.exits),
+
                 routing_key_problem: self.routing_key_problem.clone(),
             })
         })

@@ -4,7 +4,6 @@
 //! Nothing is written. Both arguments and policies are considered. `replay::plan::preflight` evaluates the facts.
 
 mod effective;
-mod originals;
 mod replay_exchange;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -5,10 +5,8 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::join_all;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
 use lapin::{Channel, Confirmation, Connection};
@@ -127,9 +125,8 @@ impl Publisher {
             while let Some(outgoing) = room(&batch).then(|| publishes.try_recv().ok()).flatten() {
                 batch.push(outgoing);
             }
-            let mut settled = self.keep_originals(&mut batch).await?;
             self.publish(&mut batch);
-            settled.extend(self.handle_confirms().await?);
+            let settled = self.handle_confirms().await?;
             if !settled.is_empty() && output.signal(SessionSignal::Published(settled)).await.is_err() {
                 return Ok(());
             }
@@ -137,39 +134,6 @@ impl Publisher {
                 sleep(BATCH_DELAY).await;
             }
         }
-    }
-
-    /// Publishes the originals of a batch, and waits for their confirms. A message whose original is not kept
-    /// leaves the batch as refused. Returns these results, and those of earlier publishes.
-    async fn keep_originals(
-        &mut self,
-        batch: &mut Vec<(Tag, Arc<PendingPublish>)>,
-    ) -> lapin::Result<Vec<Published>> {
-        let pending = |outgoing: &PendingPublish| outgoing.unkept_original().cloned();
-        let originals: Vec<_> = batch.iter().filter_map(|(_, outgoing)| pending(outgoing)).collect();
-        let mut settled = Vec::new();
-        let Some(queue) = originals.first().map(|one| one.message.routing_key.clone()) else {
-            return Ok(settled);
-        };
-        // A confirm can carry the return of any message in flight (see `confirms`), so only originals may be in flight.
-        while !self.confirms.is_empty() {
-            self.confirms.wait_for_confirm().await;
-            settled.extend(self.handle_confirms().await?);
-        }
-        let publishes = originals.iter().map(|one| publish(self.channel.clone(), one.clone(), None));
-        let confirms =
-            join_all(Vec::from_iter(publishes)).await.into_iter().collect::<lapin::Result<Vec<_>>>()?;
-        let is_routed =
-            confirms.iter().all(|one| matches!(one, Confirmation::Ack(None) | Confirmation::Nack(None)));
-        for (original, confirm) in originals.iter().zip(&confirms) {
-            original.is_kept.store(is_routed && confirm.is_ack(), Ordering::Relaxed);
-        }
-        if !is_routed || !confirms.iter().all(Confirmation::is_ack) {
-            tracing::warn!(%queue, "the queue for the originals is full or missing");
-        }
-        let refused = batch.extract_if(.., |(_, outgoing)| pending(outgoing).is_some());
-        settled.extend(refused.map(|(tag, outgoing)| Published::Refused(tag, outgoing)));
-        Ok(settled)
     }
 
     async fn handle_confirms(&mut self) -> lapin::Result<Vec<Published>> {
@@ -188,13 +152,9 @@ impl Publisher {
                     exchange.give_up();
                     Published::Refused(tag, outgoing)
                 }
-                // A discard waits for the queue of originals, as a replay does.
-                (PublishResult::Unroutable, _) if outgoing.is_original => Published::Refused(tag, outgoing),
                 (PublishResult::Confirmed, _) => Published::Confirmed(tag),
                 (PublishResult::Unroutable, _) => Published::Unroutable(tag),
-                (PublishResult::Refused, _) if is_in_doubt && !outgoing.is_original => {
-                    Published::InDoubt(tag, outgoing)
-                }
+                (PublishResult::Refused, _) if is_in_doubt => Published::InDoubt(tag, outgoing),
                 (PublishResult::Refused, _) => Published::Refused(tag, outgoing),
             })
         });

@@ -72,7 +72,7 @@ impl AmqpTransfer {
             refusal: check
                 .refusal()
                 .or_else(|| check.routing_key_problem.clone().filter(|_| needs_routing_keys)),
-            originals_problem: check.originals_problem().await?,
+
             routes: check.facts().routes.clone(),
             queues: reader.with_routes(&settings.criteria.queues, &settings.from).await?,
             max_header_size: check.objects.frame_max,

@@ -19,6 +19,7 @@ mod queues;
 mod receive;
 mod retry;
 mod role;
+mod run_marks;
 mod send;
 
 use std::collections::HashMap;

@@ -192,9 +192,7 @@ impl TransferSession for SqsSession {
 
     fn publish(&self, tag: Tag, pending: Arc<PendingPublish>) -> Result<(), SessionEnded> {
         let pass = self.current_pass().ok_or(SessionEnded)?;
-        let mut delivery = *pass.channel.borrow().find(tag).ok_or(SessionEnded)?;
-        // A discard may take any message out of a group.
-        delivery.position = delivery.position.filter(|_| !pending.is_original);
+        let delivery = *pass.channel.borrow().find(tag).ok_or(SessionEnded)?;
         // A publisher that has ended signals its reason itself.
         let _ = pass.publishes.send(PublishRequest { tag, delivery, pending });
         Ok(())

@@ -8,7 +8,7 @@ use redrive_replay::engine::Tag;
 use redrive_replay::exits::ExitQuery;
 use redrive_replay::inspection::coverage::LeaseGap;
 use redrive_testkit::patience::eventually;
-use redrive_testkit::sqs::{Effect, Injection, REGION, Sqs, TestMessage};
+use redrive_testkit::sqs::{REGION, Sqs, TestMessage};
 use tokio_util::sync::DropGuard;
 
 use super::consumer::Delivery;
@@ -31,7 +31,7 @@ struct Held {
 impl Held {
     async fn create() -> Self {
         let sqs = Sqs::connect();
-        for queue in ["dlq", "orders", "originals"] {
+        for queue in ["dlq", "orders"] {
             sqs.create_queue(queue, &[]).await;
         }
         let id = IdHash::of(&sqs.send("dlq", &[TestMessage::new("one")]).await[0]);
@@ -58,7 +58,7 @@ impl Held {
     }
 }
 
-fn publish_to(queue: &str, original: Option<Arc<PendingPublish>>) -> Arc<PendingPublish> {
+fn publish_to(queue: &str) -> Arc<PendingPublish> {
     let message = Outgoing {
         origin: MessageOrigin::default(),
         exchange: String::new(),
@@ -66,13 +66,7 @@ fn publish_to(queue: &str, original: Option<Arc<PendingPublish>>) -> Arc<Pending
         properties: Properties::default(),
         body: b"one".to_vec(),
     };
-    Arc::new(PendingPublish {
-        message,
-        replay_id: String::new(),
-        original,
-        is_original: false,
-        is_kept: false.into(),
-    })
+    Arc::new(PendingPublish { message, replay_id: String::new() })
 }
 
 async fn advance(time: Duration) {
@@ -104,7 +98,7 @@ async fn lapsed_lease_permits_no_send_and_proves_no_delete() {
     held.sqs.expire_leases("dlq").await;
     held.sqs.hold("dlq", 1).await;
 
-    held.send(&publish_to("orders", None)).await.unwrap_err();
+    held.send(&publish_to("orders")).await.unwrap_err();
     held.leases.acknowledge(&[held.id]).await.unwrap_err();
     held.leases.release().await;
 
@@ -132,20 +126,4 @@ async fn read_is_partial_if_a_message_stays_hidden_for_a_lease() {
     assert!(matches!(reader.next().await, Ok(ReadStep::Waiting)));
     advance(LEASE).await;
     assert!(matches!(reader.next().await, Ok(ReadStep::Drained(gaps)) if gaps == [LeaseGap::Hidden(1)]));
-}
-
-#[tokio::test]
-async fn original_is_sent_once_and_before_its_message() {
-    let held = Held::create().await;
-    let pending = publish_to("orders", Some(publish_to("originals", None)));
-    let denial =
-        Injection::new("SendMessageBatch", Effect::Error { status: 403, code: "AccessDenied" }).times(1);
-    for queue in ["originals", "orders"] {
-        held.sqs.inject(denial.on(queue)).await;
-        held.send(&pending).await.unwrap_err();
-    }
-    held.send(&pending).await.unwrap();
-    for queue in ["originals", "orders"] {
-        assert_eq!(held.sqs.counts(queue).await.visible, 1, "{queue}");
-    }
 }

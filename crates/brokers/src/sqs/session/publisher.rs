@@ -74,11 +74,7 @@ impl Publisher {
         let (answer, error) = match result {
             Ok(id) => {
                 self.order.on_sent(delivery.position);
-                return if pending.is_original {
-                    Published::Confirmed(tag)
-                } else {
-                    Published::Sent(tag, id)
-                };
+                return Published::Sent(tag, id);
             }
             // Another attempt would get the same answer. The reason can quote the message, so it is not logged.
             Err(EntryError::Rejected { code, .. }) => {

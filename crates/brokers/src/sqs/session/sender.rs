@@ -1,7 +1,6 @@
-//! Sends one batch to a queue or a function, each message after its original.
+//! Sends one batch to a queue or a function.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use redrive_dead_letter::message::Outgoing;
 use redrive_dead_letter::sqs::format::{NewMessage, function_name};
@@ -37,29 +36,10 @@ pub(super) struct BatchSender {
 impl BatchSender {
     /// All requests have the same target.
     pub(super) async fn send(self, batch: Vec<PublishRequest>) -> Vec<(PublishRequest, SendResult)> {
-        let mut answers = Vec::new();
-        let (with_original, mut ready): (Vec<_>, Vec<_>) =
-            batch.into_iter().partition(|request| request.pending.unkept_original().is_some());
-        let originals = Vec::from_iter(
-            with_original
-                .iter()
-                .filter_map(|request| Some((request.delivery, &request.pending.unkept_original()?.message))),
-        );
-        let results = self.send_all(originals).await;
-        for (request, result) in with_original.into_iter().zip(results) {
-            match (result, &request.pending.original) {
-                (Ok(_), Some(original)) => {
-                    original.is_kept.store(true, Ordering::Relaxed);
-                    ready.push(request);
-                }
-                (result, _) => answers.push((request, result)),
-            }
-        }
         let messages =
-            Vec::from_iter(ready.iter().map(|request| (request.delivery, &request.pending.message)));
+            Vec::from_iter(batch.iter().map(|request| (request.delivery, &request.pending.message)));
         let results = self.send_all(messages).await;
-        answers.extend(ready.into_iter().zip(results));
-        answers
+        batch.into_iter().zip(results).collect()
     }
 
     async fn send_all(&self, messages: Vec<(Delivery, &Outgoing)>) -> Vec<SendResult> {

@@ -32,6 +32,7 @@ pub(super) const ORIGIN_MESSAGE_ID: &str = "x-redrive-origin-message-id";
 const FAILURE_HEADER: &str = "Redrive-Failure";
 /// The reason of `term` as a JSON string, because a header has only one line.
 const REASON_HEADER: &str = "Redrive-Term-Reason";
+const TTL_HEADER: &str = "Nats-TTL";
 const RENAMED_PREFIX: &str = "Redrive-Original-";
 /// Replaces the middle of a reason that is too long. It is indented, so that it reads as a stack frame.
 const OMISSION: &str = "\n  ... shortened by Redrive ... ";
@@ -109,6 +110,25 @@ impl NewStreamMessage {
         };
         Self { subject: name.restored_subject(random_id), headers, body }
             .with_failure(&failure, reason, max_bytes)
+    }
+
+    /// The copy of a dead letter for the stream of originals. It expires after the `expiration` of its properties.
+    pub fn kept(
+        name: &ConsumerName,
+        random_id: u128,
+        origin: &MessageOrigin,
+        properties: &Properties,
+        body: Vec<u8>,
+        max_bytes: usize,
+    ) -> Result<Self, PublishRefusal> {
+        let time_to_live = properties.expiration.as_ref().map(|millis| format!("{millis}ms"));
+        let reserved = time_to_live.as_ref().map_or(0, |time| line_overhead(TTL_HEADER) + time.len());
+        let mut copy =
+            Self::restored(name, random_id, origin, properties, body, max_bytes.saturating_sub(reserved))?;
+        if let Some(time) = time_to_live {
+            copy.headers.push(TTL_HEADER, &time)?;
+        }
+        Ok(Self { subject: name.to_originals_subject(&copy.subject), ..copy })
     }
 
     /// The reason gets only the room that the message leaves.

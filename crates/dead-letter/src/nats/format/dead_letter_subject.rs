@@ -35,6 +35,20 @@ impl ConsumerName {
         self.dead_letter_subject(&format!("restored.{id:032x}"))
     }
 
+    /// The subject in the stream of originals that stands for this subject of the dead-letter stream.
+    pub fn to_originals_subject(&self, subject: &str) -> String {
+        subject.replacen(&self.own_subject("dlq"), &self.own_subject("originals"), 1)
+    }
+
+    /// The inverse of [`Self::to_originals_subject`].
+    pub fn to_dead_letter_subject(&self, subject: &str) -> String {
+        subject.replacen(&self.own_subject("originals"), &self.own_subject("dlq"), 1)
+    }
+
+    pub fn originals_subjects(&self) -> Vec<String> {
+        vec![self.to_originals_subject(&self.dead_letter_subject("restored.*"))]
+    }
+
     /// Matches the consumer's copies with this id.
     pub fn own_copy_filter(&self, id: &str) -> Option<String> {
         is_exact(id).then(|| self.dead_letter_subject(&format!("failed.{id}.on.>")))

@@ -25,7 +25,7 @@ pub use self::application_stream::may_name_failures;
 pub use self::dead_letter::{TERM_REASON, to_message};
 pub use self::dead_letter_subject::DeadLetterAuthor;
 pub use self::headers::{NatsHeaders, PublishRefusal};
-pub use self::names::{ConsumerName, check_name};
+pub use self::names::{ConsumerName, ORIGINALS_QUEUE_SUFFIX, check_name};
 pub use self::replayed::prepare_replay;
 pub(crate) use self::replayed::{check_replay, is_settable_header, replayed_size};
 pub use self::settings::*;

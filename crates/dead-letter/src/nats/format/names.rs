@@ -9,6 +9,9 @@ const MAX_NAME_BYTES: usize = 255;
 /// How much of each name is part of the name of Redrive's streams.
 const MAX_PART_BYTES: usize = 100;
 
+/// Follows the name of a dead-letter queue, in the name of the queue for its originals.
+pub const ORIGINALS_QUEUE_SUFFIX: &str = "/originals";
+
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidNatsName {
     #[error(
@@ -77,6 +80,10 @@ impl ConsumerName {
 
     pub fn dead_letter_stream(&self) -> String {
         self.own_stream("DLQ")
+    }
+
+    pub fn originals_stream(&self) -> String {
+        self.own_stream("ORIGINALS")
     }
 
     pub fn advisory_stream(&self) -> String {

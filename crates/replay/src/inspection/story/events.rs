@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use jiff::Timestamp;
-use redrive_dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_dead_letter::kept::KeptFor;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_dead_letter::time::{from_epoch_millis, to_epoch_millis};
 
@@ -11,6 +11,9 @@ use super::copy::{CopyPlace, HeaderMove, MessageCopy};
 use super::records::{KnownReplay, RecordedMove, RecordedRestore};
 use super::{MessageStory, StoryActor, StoryEvent, StoryEventKind, StoryState, UndoSource};
 use crate::keys::NewerRecord;
+
+/// An audit record and a ledger's entry that are this close are about the same restore.
+const SAME_RESTORE_MILLIS: u64 = 60_000;
 
 pub(super) struct MessageEvidence<'a> {
     pub(super) copies: Vec<&'a MessageCopy>,
@@ -39,18 +42,11 @@ impl OrderedEvent {
     }
 
     fn of_original(header: &HeaderMove, kept_for: &KeptFor) -> Self {
-        let kind = match kept_for.operation {
-            KeptOperation::Replay => StoryEventKind::Replayed,
-            KeptOperation::Edit => StoryEventKind::Edited,
-            KeptOperation::Discard => StoryEventKind::Discarded,
-        };
-        let actor = StoryActor {
-            replay: Some(header.replay.to_string()),
-            requested_by: kept_for.requested_by.clone(),
-            approved_by: kept_for.approved_by.clone(),
-            justification: Some(kept_for.justification.clone()),
-        };
-        Self::new(kind, header.time, actor)
+        Self::new(
+            kept_for.operation.into(),
+            header.time,
+            StoryActor::of(Some(header.replay.to_string()), kept_for),
+        )
     }
 
     fn undated(kind: StoryEventKind, order: u64) -> Self {
@@ -119,12 +115,15 @@ impl MessageEvidence<'_> {
             events.push(OrderedEvent::undated(StoryEventKind::Reappeared, u64::MAX));
         }
         let last_move = events.iter().rfind(|event| event.state_after().is_some());
+        let last_change = events
+            .iter()
+            .rfind(|event| event.state_after().is_some() || event.event.kind == StoryEventKind::Restored);
         let state = match queues.is_empty() {
+            true if last_change.is_some_and(|last| last.state_after().is_none()) => StoryState::Restored,
             true => last_move.and_then(OrderedEvent::state_after).unwrap_or(StoryState::Removed),
             false => StoryState::Waiting,
         };
-        let may_be_discarded = matches!(state, StoryState::Discarded | StoryState::Removed);
-        let undo = last_move.filter(|_| may_be_discarded).and_then(|last| self.find_undo(last));
+        let undo = last_move.filter(|_| state == StoryState::Discarded).and_then(|last| self.find_undo(last));
         // A record that follows a successful replay is no news.
         let last_order =
             last_move.filter(|_| state == StoryState::Replayed).map_or(u64::MAX, |last| last.order);
@@ -232,22 +231,41 @@ impl MessageEvidence<'_> {
         self.restores.iter().filter(|restore| restore.fingerprint == copy.fingerprint)
     }
 
+    /// The restores that only a ledger or a message's headers show.
     fn add_restores(&self, events: &mut Vec<OrderedEvent>) {
-        let by = |user: &str| StoryActor { requested_by: Some(user.to_owned()), ..StoryActor::default() };
+        let by = |user: Option<&str>| StoryActor {
+            requested_by: user.map(str::to_owned),
+            ..StoryActor::default()
+        };
+        let restores = |events: &[OrderedEvent]| {
+            Vec::from_iter(
+                events.iter().filter(|one| one.event.kind == StoryEventKind::Restored).map(|one| one.order),
+            )
+        };
+        let recorded = restores(events);
         for copy in
             self.copies.iter().filter(|copy| matches!(copy.place, CopyPlace::Queue(_) | CopyPlace::Settled))
         {
             for restore in self.restores_of(copy) {
-                events.push(OrderedEvent::new(
-                    StoryEventKind::Restored,
-                    to_epoch_millis(restore.time),
-                    by(&restore.by),
-                ));
+                let time = to_epoch_millis(restore.time);
+                if recorded.iter().all(|other| other.abs_diff(time) > SAME_RESTORE_MILLIS) {
+                    events.push(OrderedEvent::new(StoryEventKind::Restored, time, by(Some(&restore.by))));
+                }
             }
-            if let Some(user) = copy.trail.restored_by.as_ref().filter(|_| copy.place != CopyPlace::Settled) {
-                let mut restored = OrderedEvent::undated(StoryEventKind::Restored, u64::MAX);
-                restored.event.actor = by(user);
-                events.push(restored);
+        }
+        for copy in &self.copies {
+            let actor = by(copy.trail.restored_by.as_deref());
+            match copy.trail.restored_at {
+                // An audit record is written after the header.
+                Some(time) if restores(events).iter().all(|other| *other < time) => {
+                    events.push(OrderedEvent::new(StoryEventKind::Restored, time, actor));
+                }
+                None if actor.requested_by.is_some() && matches!(copy.place, CopyPlace::Queue(_)) => {
+                    let mut restored = OrderedEvent::undated(StoryEventKind::Restored, u64::MAX);
+                    restored.event.actor = actor;
+                    events.push(restored);
+                }
+                _ => {}
             }
         }
     }
@@ -258,7 +276,7 @@ impl MessageEvidence<'_> {
             copy.trail.replayed.as_ref().and_then(|one| events.iter().find(|event| event.is_by(&one.replay)));
         let earliest = replay.map_or(0, |event| event.order.saturating_add(1));
         let is_taken = |event: &&OrderedEvent| {
-            event.taken == Some(copy.fingerprint)
+            event.state_after().is_some() && event.taken == Some(copy.fingerprint)
                 || copy.trail.set_aside_by().is_some_and(|replay| event.is_by(replay))
         };
         let latest = events.iter().filter(is_taken).map(|event| event.order.saturating_sub(1)).min();
@@ -315,7 +333,7 @@ impl MessageEvidence<'_> {
         }
     }
 
-    /// The ledger records neither the kind of a move, nor its time, nor its user.
+    /// The entries of earlier versions and of a ledger file record neither the kind of a move, nor its time, nor its user.
     fn add_unrecorded_removals(&self, events: &mut Vec<OrderedEvent>) {
         for copy in self.copies.iter().rev().filter(|copy| copy.place == CopyPlace::Settled) {
             let restored = self.restores_of(copy).map(|restore| to_epoch_millis(restore.time)).max();
@@ -341,6 +359,11 @@ impl MessageEvidence<'_> {
         };
         let (_, copy) =
             self.copies.iter().filter_map(|copy| Some((rank(copy)?, copy))).max_by_key(|(rank, _)| *rank)?;
-        Some(UndoSource { place: copy.place.clone(), fingerprint: copy.fingerprint, id: copy.id.clone() })
+        Some(UndoSource {
+            replay: last_move.event.actor.replay.clone(),
+            place: copy.place.clone(),
+            fingerprint: copy.fingerprint,
+            id: copy.id.clone(),
+        })
     }
 }

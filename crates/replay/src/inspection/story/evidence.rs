@@ -1,5 +1,6 @@
 //! Collects the evidence about the messages that a search matches, in bounded memory, and groups it by message.
 
+use redrive_dead_letter::kept::KeptFor;
 use std::collections::{HashMap, HashSet};
 
 use jiff::Timestamp;
@@ -138,6 +139,24 @@ impl StoryEvidence {
     pub fn logged_ids(&mut self) -> Vec<String> {
         self.keep_linked_candidates();
         self.logged_copies().filter_map(|copy| copy.id.clone()).collect()
+    }
+
+    /// A ledger's entry about the move of the record with this id. An audit record of the same replay takes precedence.
+    pub fn add_logged_move(&mut self, id: &str, time: Timestamp, replay: String, kept_for: &KeptFor) {
+        let Some(copy) = self.logged_copies().find(|copy| copy.id.as_deref() == Some(id)) else { return };
+        let recorded = RecordedMove {
+            kind: kept_for.operation.into(),
+            time,
+            actor: StoryActor::of(Some(replay), kept_for),
+            message_id: copy.id.clone(),
+            fingerprint: Some(copy.fingerprint),
+            replay_id: None,
+            previous_replay_id: None,
+            key: None,
+            error_type: None,
+            failed: None,
+        };
+        self.add_move(recorded, false);
     }
 
     pub fn add_restore(&mut self, id: &str, time: Timestamp, by: String) {

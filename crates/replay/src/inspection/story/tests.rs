@@ -176,7 +176,7 @@ fn kept_original_is_explained_by_its_replay_and_undoes_only_a_discard() {
     for (kind, state, can_undo) in [
         (Some(Discarded), StoryState::Discarded, true),
         (Some(Replayed), StoryState::Replayed, false),
-        (None, StoryState::Removed, true),
+        (None, StoryState::Removed, false),
     ] {
         let mut evidence = StoryEvidence::new(Capabilities::RABBITMQ);
         add(&mut evidence, &original, CopyPlace::Originals("kept".to_owned()), true);
@@ -211,7 +211,7 @@ fn settled_record_is_joined_with_its_return_without_an_audit_record() {
 
     let unknown = "Replayed or discarded: no audit record was found";
     assert_eq!(lines, ["Failed: Timeout", "Replayed", "Failed again: Timeout", unknown]);
-    assert_eq!(story.undo.unwrap().id.as_deref(), Some("0:7"));
+    assert_eq!(story.undo, None);
 }
 
 #[test]

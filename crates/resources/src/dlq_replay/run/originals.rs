@@ -1,73 +1,101 @@
-//! Which runs keep the originals of their messages, and in which queue.
+//! Which runs keep the originals of their messages, and how an undo reads them.
 
-use std::ops::RangeInclusive;
-
-use redrive_dead_letter::kept::{KeptFor, KeptOperation};
+use redrive_dead_letter::kept::{KeptFor, KeptOperation, OriginalsPlace};
+use redrive_dead_letter::message::broker::BrokerKind;
+use redrive_dead_letter::rewrite::header::SET_ASIDE_BY;
+use redrive_replay::exits::ExitKind;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_topology::names;
+use redrive_replay::settings::ReplayTarget;
 use redrive_topology::pipeline::Pipeline;
-use redrive_topology::validate::{MAX_TTL, Problem};
+use redrive_topology::validate::MAX_TTL;
+use redrive_topology::validate::Problem;
 
 use super::places;
-use crate::{DlqReplaySpec, Duration, ReplayOperation, ReplayPolicy};
+use crate::{DlqReplaySpec, ReplayOperation, RetryPipelineSpec};
 
-/// The field of a replay to which a problem with `replayPolicy.keepOriginals` is attributed.
+/// The field of a replay to which a problem with the pipeline's settings for originals is attributed.
 pub(in crate::dlq_replay) const KEEP_ORIGINALS_FIELD: &str = "pipelineRef";
 
-/// In milliseconds.
-const RETENTIONS: RangeInclusive<i64> = 1_000..=MAX_TTL;
+const NO_ORIGINALS: &str = "the work queue's name is too long for a queue of originals: name one in \
+    replayPolicy.originalsQueue, or set replayPolicy.keepOriginals to false";
 
-/// Chooses the queue for the originals, if the run needs one. A message that is set aside is its own copy.
-pub(super) fn choose_originals_queue(
-    run: &mut RunSettings,
-    spec: &DlqReplaySpec,
-    pipeline: &Pipeline,
-    policy: &ReplayPolicy,
-) -> Result<(), Problem> {
-    let (operation, field) = match ReplayOperation::of(run) {
-        _ if run.edits_messages() => (KeptOperation::Edit, "to.edited"),
-        ReplayOperation::Replay if policy.keep_originals => (KeptOperation::Replay, KEEP_ORIGINALS_FIELD),
-        ReplayOperation::Discard if policy.keep_originals => (KeptOperation::Discard, KEEP_ORIGINALS_FIELD),
-        _ => return Ok(()),
-    };
-    // The original of an edit is the only copy of its content, so it never expires.
-    let retention = policy.retention_of_originals().filter(|_| operation != KeptOperation::Edit);
-    let queue = match retention {
-        Some(retention) => own_queue(pipeline, retention).map_err(|error| error.to_string()),
-        None => places::originals_queue(&run.from, pipeline, policy),
-    };
-    let queue = queue.map_err(|message| Problem { field: field.to_owned(), message })?;
-    let edit = run.edit.get_or_insert_default();
-    edit.uses_parking_lot = pipeline.spec.dead_letter.parking_lot && queue == pipeline.names().parking_lot();
-    edit.originals_queue = Some(queue);
-    edit.retention = retention.map(Duration::to_std);
-    edit.kept_for = Some(KeptFor {
-        operation,
-        requested_by: spec.requested_by.clone(),
-        approved_by: spec.approval.as_ref().map(|approval| approval.approved_by.clone()),
-        justification: spec.justification.clone(),
-    });
-    Ok(())
+impl DlqReplaySpec {
+    pub(super) fn kept_for(&self) -> KeptFor {
+        KeptFor {
+            operation: match self.operation() {
+                ReplayOperation::Replay if self.edit().is_some() => KeptOperation::Edit,
+                ReplayOperation::Replay => KeptOperation::Replay,
+                ReplayOperation::SetAside => KeptOperation::SetAside,
+                ReplayOperation::Discard => KeptOperation::Discard,
+                ReplayOperation::Undo => KeptOperation::Undo,
+            },
+            requested_by: self.requested_by.clone(),
+            approved_by: self.approval.as_ref().map(|approval| approval.approved_by.clone()),
+            justification: self.justification.clone(),
+        }
+    }
 }
 
-/// Why Redrive can't declare a queue for a pipeline's originals.
-#[derive(Debug, thiserror::Error)]
-enum OwnQueueError {
-    #[error("replayPolicy.originalsRetention is {0}: write 1s to 3650d")]
-    Retention(Duration),
-    #[error(
-        "the work queue's name is too long for a queue of originals: name one in replayPolicy.originalsQueue"
-    )]
-    LongName,
-}
+impl RetryPipelineSpec {
+    /// Chooses the queue for the originals, if the run needs one. The original of an edit is kept in any case.
+    pub(in crate::dlq_replay) fn choose_originals(
+        &self,
+        run: &mut RunSettings,
+        checked: &Pipeline,
+    ) -> Result<(), Problem> {
+        let problem = |message: String| Problem { field: KEEP_ORIGINALS_FIELD.to_owned(), message };
+        let policy = self.replay_policy.clone().unwrap_or_default();
+        let has_ledger = self.broker.capabilities().has_ledger;
+        let needs_copies = match run.kept_for.operation {
+            KeptOperation::SetAside => false,
+            KeptOperation::Undo => return self.read_originals(run).map_err(problem),
+            KeptOperation::Edit => !has_ledger || policy.originals_queue.is_some(),
+            // The dead-letter topic keeps them. A further copy is made only on request.
+            _ if has_ledger => policy.keep_originals == Some(true) && policy.originals_queue.is_some(),
+            KeptOperation::Replay | KeptOperation::Discard => policy.keeps_originals(),
+        };
+        if !needs_copies {
+            return Ok(());
+        }
+        let Some(queue) = self.originals_queue() else {
+            // Copies must not block a replay that has worked without them.
+            let is_needed =
+                run.kept_for.operation != KeptOperation::Replay || policy.keep_originals.is_some();
+            return if is_needed { Err(problem(NO_ORIGINALS.to_owned())) } else { Ok(()) };
+        };
+        places::check_originals_queue(&queue, &run.from, checked).map_err(problem)?;
+        let retention = policy.originals_retention();
+        if !(1_000..=MAX_TTL).contains(&retention.as_millis()) {
+            return Err(problem(format!(
+                "replayPolicy.originalsRetention is {retention}: write 1s to 3650d"
+            )));
+        }
+        let has_limits = matches!(self.broker.capabilities().kind, BrokerKind::RabbitMq | BrokerKind::Nats);
+        run.originals = Some(OriginalsPlace {
+            queue,
+            retention: (has_limits && policy.originals_queue.is_none()).then(|| retention.to_std()),
+            max_bytes: has_limits.then(|| policy.originals_max_bytes()),
+        });
+        Ok(())
+    }
 
-fn own_queue(pipeline: &Pipeline, retention: Duration) -> Result<String, OwnQueueError> {
-    if !RETENTIONS.contains(&retention.as_millis()) {
-        return Err(OwnQueueError::Retention(retention));
+    /// Turns a run that would move dead letters to their own queue into the undo of `run.undone_replay`.
+    fn read_originals(&self, run: &mut RunSettings) -> Result<(), String> {
+        // The undone replay has already decided which messages are this pipeline's.
+        run.criteria.queues.work_queue = None;
+        run.external_dlq = None;
+        run.rewriting.replay_limit_queue = None;
+        if self.broker.capabilities().has_ledger {
+            // Nothing is published. The run's client shows the settled records, and settles them by reopening them.
+            run.target = ReplayTarget::Discard;
+            return Ok(());
+        }
+        run.from = self.originals_queue().ok_or(NO_ORIGINALS)?;
+        run.criteria
+            .headers
+            .extend(run.undone_replay.clone().map(|replay| (SET_ASIDE_BY.to_owned(), replay)));
+        // The retention of the dead-letter queue applies to these messages as to any other.
+        run.accepted_losses.insert(ExitKind::Expiry);
+        Ok(())
     }
-    let queue = names::originals_queue(&pipeline.spec.source.queue);
-    if queue.len() > names::MAX_NAME_BYTES {
-        return Err(OwnQueueError::LongName);
-    }
-    Ok(queue)
 }

@@ -1,5 +1,6 @@
 //! Resolves the queue that a run reads and its target to names on the broker.
 
+use crate::ReplayOperation;
 use redrive_dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::settings::ReplayTarget;
@@ -37,6 +38,9 @@ impl ReplayPlaces {
         let mut problems = Vec::new();
         let from = replayed_queue(&spec.from(), pipeline, listed, &mut problems);
         let target = target(&spec.to(), from.as_deref(), pipeline, policy, &mut problems);
+        if spec.undone_replay().is_some() != (spec.operation() == ReplayOperation::Undo) {
+            add(&mut problems, "to", rules::UNDO_TARGET);
+        }
         // A replay of that queue itself leaves such messages where they are.
         let replay_limit_queue = pipeline
             .quarantine_categories()
@@ -129,7 +133,8 @@ fn replayed_queue(
 ) -> Option<String> {
     let if_listed = |queue: String| listed.contains(&queue.as_str()).then_some(queue);
     match from {
-        ReplayFrom::DeadLetter {} => Some(pipeline.dlq.clone()),
+        // The place of the originals depends on the broker.
+        ReplayFrom::DeadLetter {} | ReplayFrom::Originals(_) => Some(pipeline.dlq.clone()),
         ReplayFrom::Quarantine(of) => if_listed(pipeline.names().quarantine(&of.category))
             .or_else(|| quarantine("from.quarantine.category", &of.category, pipeline, problems)),
         ReplayFrom::ParkingLot {} => if_listed(pipeline.names().parking_lot())
@@ -167,6 +172,7 @@ fn target(
         ReplayTo::Exchange(exchange) => return to_exchange(&exchange.name, &exchange.routing_key, problems),
         ReplayTo::Origin {} => return Some(ReplayTarget::Origin { exchanges: exchanges(pipeline) }),
         ReplayTo::Discard {} => return Some(ReplayTarget::Discard),
+        ReplayTo::DeadLetter {} => return Some(ReplayTarget::Queue(pipeline.dlq.clone())),
         ReplayTo::Edited(edit) => return target(&edit.target(), from, pipeline, policy, problems),
     };
     Some(to_queue(field, queue?, from, SettingNames::Fields, BrokerWords::COMMON, problems))
@@ -193,10 +199,7 @@ fn to_queue(
 
 fn check_allowed(to: &ReplayTo, policy: &ReplayPolicy, problems: &mut Vec<Problem>) {
     let allowed = policy.resolved().allowed_targets;
-    let kind = to.kind();
-    if allowed.contains(&kind) {
-        return;
-    }
+    let Some(kind) = to.kind().filter(|kind| !allowed.contains(kind)) else { return };
     let extended = [&allowed[..], &[kind]].concat();
     let names: Vec<String> = allowed.iter().map(|kind| format!("{kind:?}")).collect();
     let allowed = if names.is_empty() { "no target at all".to_owned() } else { names.join(", ") };
@@ -249,27 +252,21 @@ fn parking_lot(field: &str, pipeline: &Pipeline, problems: &mut Vec<Problem>) ->
     if pipeline.spec.dead_letter.parking_lot {
         return Some(pipeline.names().parking_lot());
     }
-    let message = "the pipeline has no parking lot: set deadLetter.parkingLot in the RetryPipeline, or choose another queue";
+    let message = "the pipeline has no parking lot: set deadLetter.parkingLot to true in the RetryPipeline, or choose another queue";
     add(problems, field, message);
     None
 }
 
-/// The queue that keeps the originals. In any other queue of the pipeline, consumers or recovery would
-/// take them.
-pub(super) fn originals_queue(
-    from: &str,
-    pipeline: &Pipeline,
-    policy: &ReplayPolicy,
-) -> Result<String, String> {
-    let parking_lot = pipeline.spec.dead_letter.parking_lot.then(|| pipeline.names().parking_lot());
-    let queue = policy.originals_queue.as_ref().or(parking_lot.as_ref()).ok_or(rules::EDIT_NEEDS_QUEUE)?;
+/// In a queue of the pipeline other than its parking lot, consumers or recovery would take the originals.
+pub(super) fn check_originals_queue(queue: &str, from: &str, pipeline: &Pipeline) -> Result<(), String> {
+    let is_exempt = queue == pipeline.names().parking_lot() || names::is_originals_queue(queue);
     let mut own = pipeline.claimed_queues().chain(failure_queues(pipeline));
-    if queue == from || Some(queue) != parking_lot.as_ref() && own.any(|own| own == *queue) {
+    if queue == from || !is_exempt && own.any(|own| own == queue) {
         return Err(format!(
             "{queue:?} can't keep the originals, because the replay or its pipeline reads it: name another queue in replayPolicy.originalsQueue"
         ));
     }
-    Ok(queue.clone())
+    Ok(())
 }
 
 /// The exchanges that a replay to the origin may publish to: the work queue's own, and those bound to it.

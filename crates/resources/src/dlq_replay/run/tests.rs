@@ -191,7 +191,7 @@ const PROBLEMS: [(&str, &str, &str); 18] = [
     (
         "to: {origin: {}}",
         "{}",
-        "spec.to: the pipeline allows WorkQueue, Quarantine, ParkingLot and not Origin: choose",
+        "spec.to: the pipeline allows WorkQueue, Quarantine, ParkingLot, Discard and not Origin: choose",
     ),
     ("to: {workQueue: {}}", "{allowedTargets: []}", "spec.to: the pipeline allows no target at all"),
     (
@@ -318,15 +318,13 @@ fn edit_is_refused_with_its_remedy() {
     let header = "{removeHeaders: [a]}";
     let all = "{allowEdit: true, allowBody: true}";
     for (edit, policy, remedy) in [
-        (header, "{allowBody: true}", "need replayPolicy.allowEdit and a queue"),
+        (header, "{allowBody: true}", "need replayPolicy.allowEdit"),
         (
             r#"{patch: '[{"op": "test", "path": "", "value": 1}]'}"#,
             "{allowEdit: true}",
             "set replayPolicy.allowBody",
         ),
         (header, "{allowEdit: true, allowedTargets: []}", "replayPolicy.allowedTargets"),
-        (header, "{allowEdit: true, originalsQueue: orders}", "name another queue"),
-        ("{removeHeaders: [a]}\nfrom: {parkingLot: {}}", all, "name another queue"),
         ("{setHeaders: [{name: BCC, value: q}]}", all, "leave it out"),
         ("{removeHeaders: [a], target: {origin: {}}}", all, "and not Origin"),
         ("{target: {workQueue: {}}}", all, "changes nothing"),
@@ -340,38 +338,47 @@ fn edit_is_refused_with_its_remedy() {
 }
 
 #[test]
-fn edit_is_part_of_the_plan_hash_and_keeps_originals_in_the_parking_lot() {
+fn edit_is_part_of_the_plan_hash() {
     let [one, other] = ["a", "b"].map(|name| {
         run(&format!("{EDITED}{{removeHeaders: [{name}]}}"), EVERYTHING, "{allowEdit: true}").unwrap()
     });
     assert_ne!(one.immutable, other.immutable);
-    assert_eq!(one.originals_queue().unwrap(), "orders.dlq.parking");
+}
+
+fn originals_queue(lines: &str, policy: &str) -> Result<Option<String>, InvalidRun> {
+    let spec = format!(
+        "{{broker: {{secretRef: {{name: rabbit}}}}, source: {{queue: {{name: orders}}}}, replayPolicy: {policy}}}"
+    );
+    let run = DlqReplay::new("orders-1", replay(lines))
+        .to_settings(&RetryPipeline::new("orders", from_yaml(&spec)))?;
+    Ok(run.originals.map(|place| place.queue))
 }
 
 #[test]
-fn replays_and_discards_keep_originals_only_on_request_and_with_the_same_plan_hash() {
-    let targets = "allowedTargets: [WorkQueue, Discard, ParkingLot], originalsQueue: kept";
-    for (lines, keeps) in [("", true), ("to: {discard: {}}", true), ("to: {parkingLot: {}}", false)] {
-        let released = run(lines, EVERYTHING, &format!("{{{targets}}}")).unwrap();
-        let keeping = run(lines, EVERYTHING, &format!("{{{targets}, keepOriginals: true}}")).unwrap();
-        assert_eq!(released.edit, None);
-        assert_eq!(
-            (keeping.originals_queue().is_some(), keeping.edits_messages()),
-            (keeps, false),
-            "{lines}"
-        );
-        assert_eq!(RunSettings { edit: None, ..keeping }, released);
+fn originals_are_kept_unless_the_pipeline_asks_for_erasure() {
+    let own = Some("orders.redrive.originals");
+    for (lines, policy, expected) in [
+        ("", "{}", own),
+        ("to: {discard: {}}", "{}", own),
+        ("to: {discard: {}}", "{originalsQueue: kept}", Some("kept")),
+        ("to: {parkingLot: {}}", "{}", None),
+        ("from: {originals: {of: earlier}}", "{}", None),
+        ("to: {discard: {}}", "{keepOriginals: false}", None),
+        ("to: {edited: {removeHeaders: [a]}}", "{keepOriginals: false, allowEdit: true}", own),
+    ] {
+        assert_eq!(originals_queue(lines, policy).unwrap().as_deref(), expected, "{lines} with {policy}");
     }
 }
 
 #[test]
 fn keeping_originals_needs_a_named_queue_that_the_pipeline_does_not_read() {
     for (policy, remedy) in [
-        ("{keepOriginals: true, originalsRetention: 10ms}", "write 1s to 3650d"),
-        ("{keepOriginals: true, originalsQueue: orders.dlq}", "name another queue"),
+        ("{originalsRetention: 10ms}", "write 1s to 3650d"),
+        ("{originalsQueue: orders.dlq}", "name another queue"),
+        ("{originalsQueue: orders}", "name another queue"),
     ] {
-        let problems = run("", EVERYTHING, policy).unwrap_err();
-        assert!(problems[0].contains(remedy), "{problems:?}");
+        let error = originals_queue("", policy).unwrap_err().to_string();
+        assert!(error.contains(remedy), "{error}");
     }
 }
 

@@ -38,11 +38,11 @@ impl RetryPipelineSpec {
             return;
         }
         settings.replay_exchange = None;
-        // Only RabbitMQ gets a queue for originals. On Kafka, the dead-letter topic keeps them.
-        settings.edit.take_if(|edit| edit.retention.is_some());
         let broker = self.broker.capabilities().kind;
         settings.audit_headers.retain(|name| !broker.has_error_text_in(name));
-        settings.criteria.queues = self.to_queues(checked);
+        if settings.undone_replay.is_none() {
+            settings.criteria.queues = self.to_queues(checked);
+        }
         if replay.to() == (ReplayTo::WorkQueue {}) {
             settings.target = ReplayTarget::Queue(self.replay_queue().clone());
         }
@@ -66,12 +66,7 @@ impl RetryPipelineSpec {
         };
         let fields = [
             ("from", is_set_aside, "leave it out"),
-            ("to", !self.broker_has_target(to.kind()), targets),
-            (
-                "to.edited",
-                replay.edit().is_some() && !self.broker.keeps_originals(),
-                "change an export, add it with redrive restore --allow-edited, and discard the originals",
-            ),
+            ("to", to.kind().is_some_and(|kind| !self.broker_has_target(kind)), targets),
             ("expiration", replay.expiration == Some(Expiration::Keep), "leave it out"),
             ("select.reasons", !select.reasons.is_empty(), "select causes instead"),
             (

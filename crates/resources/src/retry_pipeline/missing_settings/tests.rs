@@ -30,9 +30,9 @@ fn restrictive_specs() -> [Value; 4] {
 
 #[rstest]
 #[case(json!({"to": {"discard": {}}, "select": {"expression": "body.id == 1"}}))]
-#[case(json!({"to": {"parkingLot": {}}, "pace": {"messagesPerSecond": 500}}))]
+#[case(json!({"to": {"parkingLot": {}}, "select": {"expression": "body.id == 1"}}))]
 #[case(json!({"to": {"edited": {"patch": r#"[{"op": "remove", "path": "/a"}]"#, "target": {"origin": {}}}}}))]
-#[case(json!({"to": {"edited": {"removeHeaders": ["a"]}}, "from": {"parkingLot": {}}}))]
+#[case(json!({"to": {"edited": {"removeHeaders": ["a"]}}}))]
 fn refused_replay_is_valid_after_one_patch(#[case] request: Value) {
     let replay = replay(request);
     for spec in restrictive_specs() {
@@ -68,19 +68,11 @@ fn on_call_patch_allows_every_job() {
 }
 
 #[test]
-fn patch_with_an_originals_queue_keeps_the_parking_lot_of_the_preset() {
-    let spec = json!({"replayPolicy": {"preset": "OnCall"}});
-    let missing = pipeline(&spec, &json!({})).missing_settings(&[PolicyNeed::OriginalsQueue]).unwrap();
-    assert!(pipeline(&spec, &missing.patch).spec.has_parking_lot());
-    assert!(missing.to_string().starts_with(r#"Declare the durable queue "orders.originals""#));
-}
-
-#[test]
 fn long_refusal_keeps_its_whole_command_in_a_condition() {
-    let request = json!({"to": {"discard": {}}, "from": {"queue": {"name": "é".repeat(MAX_MESSAGE)}}});
+    let request = json!({"to": {"origin": {}}, "from": {"queue": {"name": "é".repeat(MAX_MESSAGE)}}});
     let error = replay(request).to_settings(&pipeline(&json!({}), &json!({}))).unwrap_err();
     let message = error.to_condition_message();
-    assert!(message.len() <= MAX_MESSAGE && message.ends_with(r#""Discard"]}}}' -n shop"#), "{message}");
+    assert!(message.len() <= MAX_MESSAGE && message.ends_with(r#""Origin"]}}}' -n shop"#), "{message}");
 }
 
 #[rstest]
@@ -118,7 +110,7 @@ fn refusal_names_the_obstacle_in_the_status(
     });
     let pipeline =
         pipeline(&json!({}), &json!({"status": {"conditions": [ready], "unreadable": unreadable}}));
-    let text = replay(json!({"to": {"discard": {}}})).to_settings(&pipeline).unwrap_err().to_string();
+    let text = replay(json!({"to": {"origin": {}}})).to_settings(&pipeline).unwrap_err().to_string();
     assert!(text.contains(" the remedy\n") && text.ends_with("-n shop"), "{text}");
 }
 
@@ -127,12 +119,4 @@ fn patch_says_if_its_edits_need_no_approval() {
     let pipeline = pipeline(&json!({}), &json!({}));
     assert!(pipeline.missing_settings(&[PolicyNeed::Edit]).unwrap().to_string().contains("no more approval"));
     assert_eq!(pipeline.missing_on_call_settings().unwrap().approval_note(), None);
-}
-
-#[test]
-fn approval_of_edits_is_mentioned_only_if_the_pipeline_can_edit() {
-    let nats = json!({"secretRef": {"name": "nats"}, "stream": "ORDERS", "consumer": "billing"});
-    let on_nats = pipeline(&json!({"broker": {"secretRef": null, "nats": nats}}), &json!({}));
-    assert_eq!(on_nats.approved_on_call_jobs(), "discard");
-    assert_eq!(pipeline(&json!({}), &json!({})).approved_on_call_jobs(), "edit and discard");
 }

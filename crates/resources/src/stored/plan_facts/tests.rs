@@ -76,7 +76,10 @@ fn quoted_name_is_read_back(
 ) {
     let message = format!("{queue:?} keeps the originals of the records");
     let plan = with_message("originals-in-own-queue", FindingCode::OriginalsKept, &message);
-    assert_eq!(plan.facts().originals, Some(StoredOriginals { queue: queue.to_owned(), retention: None }));
+    assert_eq!(
+        plan.facts().originals,
+        Some(StoredOriginals { queue: queue.to_owned(), retention: None, is_required: false })
+    );
 }
 
 #[test]

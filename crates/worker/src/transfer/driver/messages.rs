@@ -63,7 +63,7 @@ impl Driver<'_> {
         self.delayed.extend((!tags.is_empty()).then_some(RunEvent::Outdated(tags)));
     }
 
-    pub(super) fn publish(&mut self, tag: Tag) {
+    pub(super) fn send(&mut self, tag: Tag) {
         let Some(session) = &self.session else { return };
         let outgoing = self.contents.get_mut(&tag).and_then(|content| {
             let is_first = content.publish == 0;
@@ -131,7 +131,11 @@ impl Driver<'_> {
 
     /// A message that was never sent is no possible duplicate.
     pub(super) fn withdraw_unsent(&mut self) {
-        let unsent = self.session.iter().flat_map(|session| session.link.withdraw());
+        let unsent = self
+            .session
+            .iter()
+            .flat_map(|session| session.link.withdraw())
+            .chain(self.unkept.waiting.drain(..));
         self.delayed.extend(unsent.map(|tag| EngineEvent::Withdrawn(tag).into()));
     }
 

@@ -4,9 +4,12 @@
 //! driver keeps the content of a selected message from its classification until it is recorded or left in the queue.
 
 mod messages;
+mod originals;
 mod reads;
 mod session;
 
+use self::originals::UnkeptMessages;
+use super::originals::{OriginalsKeeper, UnkeptCopy};
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -44,6 +47,8 @@ const CLASSIFIED_CAPACITY: usize = 16;
 enum FinishedTask {
     /// An event of the session with this number, which may have ended meanwhile.
     OfSession(u32, RunEvent),
+    /// The copies that remain of a batch of the session with this number.
+    Kept(u32, Vec<UnkeptCopy>),
     Checkpoint(EngineEvent),
     Recorded(CommandNumber, Vec<Tag>, Result<(), JournalError>),
     /// A read that must end before the session does.
@@ -55,6 +60,8 @@ pub(super) struct Driver<'a> {
     run: Run,
     host: &'a dyn RunHost,
     journal: Option<&'a dyn TransferJournal>,
+    keeper: Option<&'a OriginalsKeeper>,
+    unkept: UnkeptMessages,
     steering: RunSteering,
     clock: WallClock,
     /// The name of the replayed queue.
@@ -98,7 +105,7 @@ impl<'a> Driver<'a> {
         host: &'a dyn RunHost,
         steering: RunSteering,
     ) -> Self {
-        let RunTransfer { parts, queue, takes_turns, audited, journal } = transfer;
+        let RunTransfer { parts, queue, takes_turns, audited, journal, keeper } = transfer;
         let tracked = Vec::from_iter(parts.iter().map(|part| part.tracking.clone()));
         let (output, inbox) = SessionOutput::with_inbox();
         let (classified_sender, classified) = mpsc::channel(CLASSIFIED_CAPACITY);
@@ -113,6 +120,8 @@ impl<'a> Driver<'a> {
             run,
             host,
             journal,
+            keeper,
+            unkept: UnkeptMessages::default(),
             steering,
             clock: WallClock::start(),
             queue,
@@ -184,7 +193,9 @@ impl<'a> Driver<'a> {
 
     fn on_task_finished(&mut self, finished: FinishedTask) {
         match finished {
-            FinishedTask::OfSession(session, _) if !self.is_current(session) => {}
+            FinishedTask::OfSession(session, _) | FinishedTask::Kept(session, _)
+                if !self.is_current(session) => {}
+            FinishedTask::Kept(_, copies) => self.on_kept(copies),
             FinishedTask::OfSession(_, RunEvent::Engine(event)) => {
                 if let EngineEvent::Flushed(_) = event {
                     self.positions.on_flushed();
@@ -235,6 +246,7 @@ impl<'a> Driver<'a> {
                 RunCommand::End => self.has_ended = true,
             }
         }
+        self.keep_next_batch();
     }
 
     fn execute(&mut self, command: EngineCommand) {
@@ -248,7 +260,8 @@ impl<'a> Driver<'a> {
                 }
             }
             EngineCommand::Cancel => self.read(ReadCommand::Cancel),
-            EngineCommand::Publish(tag) => self.publish(tag),
+            EngineCommand::Publish(tag) if self.keeper.is_some() => self.unkept.waiting.push(tag),
+            EngineCommand::Publish(tag) => self.send(tag),
             EngineCommand::Record(number, tags) => self.record(number, tags),
             EngineCommand::Forget(tag) => drop(self.contents.remove(&tag)),
             EngineCommand::Ack { channel, number, multiple } => {

@@ -88,6 +88,7 @@ impl<'a> Driver<'a> {
 
     /// Closes both connections, whichever of them was lost.
     pub(super) fn close_session(&mut self) {
+        self.unkept.waiting.splice(..0, std::mem::take(&mut self.unkept.batch));
         self.withdraw_unsent();
         self.contents.clear();
         self.positions.on_connection_closed();

@@ -1,5 +1,6 @@
 //! Prints the progress and the result of each part of a replay without a cluster.
 
+use crate::actions::replay::direct_replay::earlier_files::replay_of_archive;
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::{DlqReplay, ReplayOperation, ReplaySummary};
 
@@ -25,6 +26,7 @@ pub(super) struct PartPrinter<'a> {
     parts: Vec<DlqReplay>,
     /// Whether a part has passed the checks at its start.
     pub(super) has_started: bool,
+    has_printed_undo: bool,
     /// The target and the result of each part that has not completed.
     pub(super) incomplete: Vec<String>,
 }
@@ -43,8 +45,21 @@ impl<'a> PartPrinter<'a> {
             joint: None,
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
             has_started: false,
+            has_printed_undo: false,
             incomplete: Vec::new(),
         }
+    }
+
+    /// `redrive undo` finds only the files with default names, and covers all parts.
+    fn print_undo(&mut self, archive: &str) {
+        let ReplayArguments { broker, direct, .. } = self.arguments;
+        let command = match replay_of_archive(archive).filter(|_| direct.has_default_files()) {
+            Some(_) if std::mem::replace(&mut self.has_printed_undo, true) => return,
+            Some(name) => broker.command_with(&["undo", name], "", ""),
+            None => broker.command_with(&["restore", archive], &self.queue.vhost, &self.queue.name),
+        };
+        print("To restore the originals:\n");
+        print(&command.to_block());
     }
 
     /// Prints the result of all parts together, if there are several.
@@ -126,28 +141,7 @@ impl PartObserver for PartPrinter<'_> {
             print(&text::wrap(DISCARD_ERASES_NOTHING));
         }
         if let Some(archive) = self.direct.parts[index].kept_archive() {
-            let file = archive.to_string_lossy();
-            let has_returns = summary.returned.is_some_and(|count| count > 0);
-            if has_returns {
-                print(&format!(
-                    "The originals are in {}.\nThe {} that failed again are already back: a restore would duplicate them.\n",
-                    text::clean(&file),
-                    words.messages
-                ));
-                // Only the archive has the messages that were dropped.
-                if replay.progress().is_none_or(|progress| progress.dropping_exit.is_none()) {
-                    return;
-                }
-            }
-            let restore =
-                self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);
-            print(&match has_returns {
-                true => {
-                    format!("If {} were lost, only that file has them. To restore all:\n", words.messages)
-                }
-                false => "To restore the originals:\n".to_owned(),
-            });
-            print(&restore.to_block());
+            self.print_undo(&archive.to_string_lossy());
         } else if !self.arguments.direct.no_archive {
             eprintln!(
                 "{}",

@@ -34,7 +34,7 @@ impl PreflightReader<'_> {
     }
 
     /// Publishes a message in a transaction and rolls it back: a user can't read its own permissions.
-    async fn may_publish(&self, exchange: &str) -> Result<bool, BrokerError> {
+    pub(in crate::rabbitmq::replay) async fn may_publish(&self, exchange: &str) -> Result<bool, BrokerError> {
         let tried = timeout(REQUEST_TIMEOUT, publish_nothing(self.connection, exchange)).await;
         match tried.map_err(|_| amqp::late(self.endpoint))? {
             Ok(()) => Ok(true),

@@ -16,7 +16,7 @@ const BUFFER_LIMIT: SizeLimit = SizeLimit { mebibytes: 256, explanation: ": save
 /// Large enough for RabbitMQ's maximum body size of 512 MiB in base64.
 const MAX_LINE_BYTES: u64 = 1 << 30;
 
-pub(super) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+pub(crate) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 trait SeekableInput: BufRead + Seek + Send {}
 impl<T: BufRead + Seek + Send> SeekableInput for T {}
@@ -87,12 +87,12 @@ impl ExportFile {
         Ok(Self::from_bytes(bytes))
     }
 
-    pub(super) fn from_bytes(bytes: impl AsRef<[u8]> + Send + 'static) -> Self {
+    pub(crate) fn from_bytes(bytes: impl AsRef<[u8]> + Send + 'static) -> Self {
         Self { input: ExportInput::new(Box::new(Cursor::new(bytes))), line: 0 }
     }
 
     /// Positions the file so that `line` is read next.
-    pub(super) fn seek_line(&mut self, line: u64) -> io::Result<()> {
+    pub(crate) fn seek_line(&mut self, line: u64) -> io::Result<()> {
         self.input.rewind()?;
         self.line = 0;
         while self.line + 1 < line

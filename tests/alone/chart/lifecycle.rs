@@ -13,11 +13,12 @@ use crate::chart::{Namespace, PATIENCE, turn};
 use crate::support::helm::{CHART, HELMS, Helm};
 use crate::support::kubectl;
 
-const DEFINITIONS: [&str; 4] = [
+const DEFINITIONS: [&str; 5] = [
     "retrypipelines.redrive.dev",
     "dlqreplays.redrive.dev",
     "causenotesets.redrive.dev",
     "replayhistories.redrive.dev",
+    "auditrecordsets.redrive.dev",
 ];
 
 /// A printer column of the RetryPipeline CRD that the simulated earlier chart lacks.

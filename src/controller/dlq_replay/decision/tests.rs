@@ -86,10 +86,15 @@ fn planned(replay: &Value, pipeline: &Value) -> Facts {
 }
 
 fn admitted(replay: &Value, worker: WorkerState) -> Facts {
-    let admission = json!({"status": {"admission": {"by": "NotRequired", "time": ago(60)}}});
+    let admission = json!({
+        "metadata": {"annotations": {}},
+        "status": {"admission": {"by": "NotRequired", "time": ago(60)}},
+    });
     let mut facts = Facts { worker, ..facts(&[&admission, replay], &json!({})) };
     let mark = run_mark(&facts.replay);
-    facts.replay.metadata.annotations.get_or_insert_default().insert(HAS_RUN.to_owned(), mark);
+    if let Some(annotations) = &mut facts.replay.metadata.annotations {
+        annotations.insert(HAS_RUN.to_owned(), mark);
+    }
     facts
 }
 

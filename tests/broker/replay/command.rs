@@ -123,12 +123,13 @@ async fn edit_archives_the_moved_originals_of_each_work_queue() {
             let headers = messages.iter().filter_map(|one| one.properties.headers().as_ref());
             (headers.filter(|headers| headers.contains_key("tenant")).count(), messages.len())
         };
-        let edit = "replay --yes --without-consumers --limit 3 --set-header tenant=acme --archive kept";
+        let edit =
+            "replay --yes --without-consumers --limit 3 --set-header tenant=acme --archive e.archive.jsonl";
         assert_ends(&v, r#"replay --yes --patch [{"op":"remove","path":"/a"}]"#, 6, "covers no message");
         assert_ends(&v, &format!("{edit}/file"), 6, "can't be written");
         assert_ends(&v, edit, 0, "header tenant\n      - (none)\n      + acme");
         assert_eq!([edited("mail").await, edited("{queue}").await], [(2, 2), (1, 1)]);
-        for archive in ["kept", "kept.2"] {
+        for archive in ["e.archive.jsonl", "e.archive.jsonl.2"] {
             assert_ends(&v, &format!("restore {archive}"), 0, "restored");
         }
         assert_eq!(edited(DLQ).await, (0, 5));

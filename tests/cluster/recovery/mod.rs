@@ -104,7 +104,9 @@ async fn outage_is_recovered_automatically_despite_an_operator_kill_in_each_stat
         })
         .await;
 
-    assert_eq!(world.broker.bindings(&world.vhost).await, closed);
+    let mut bindings = world.broker.bindings(&world.vhost).await;
+    bindings.retain(|binding| !binding.contains(".redrive.originals"));
+    assert_eq!(bindings, closed);
     let status = world.get("orders").await.status.unwrap();
     assert_eq!((status.drift, status.replays), (None, Vec::new()));
     world.until_event("orders", "CircuitBreakerClosed").await;

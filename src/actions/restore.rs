@@ -7,12 +7,16 @@ mod messages;
 mod progress;
 mod room;
 mod single;
+mod undo_files;
 pub(crate) mod upload;
 
 use self::journal::RestoreJournal;
 use self::messages::LineIdentity;
+use crate::actions::replay::direct_replay::NAMESPACE;
 use redrive_brokers::interface::WriteOutcome;
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use redrive_brokers::interface::{Broker, QueueLock, QueueWriteError, QueueWriter, ReopenOutcome};
@@ -20,17 +24,24 @@ use redrive_resources::AcceptedLoss;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::error::RestoreError;
-pub(crate) use self::journal::JournalSettings;
 pub(crate) use self::messages::{CheckedExport, ExportMessages};
 use self::messages::{LoggedLines, RestoreTotals};
 pub(crate) use self::progress::RestoreProgress;
 use self::room::RestoreTarget;
+pub(crate) use self::undo_files::{UndoFiles, UndoFilesError};
 pub(crate) use crate::actions::export_file::ExportFile;
 
 const CONNECTION_NAME: &str = "redrive restore";
 
 const UNLOCKED: &str = "the restore can't wait for a replay or another reader of the queue: give the broker user \
     configure permission on redrive.lock.*";
+
+/// As for a `DlqReplay`.
+pub(crate) const MAX_JUSTIFICATION: usize = 1_024;
+
+pub(crate) fn check_justification(text: &str) -> Result<(), RestoreError> {
+    if text.chars().count() > MAX_JUSTIFICATION { Err(RestoreError::LongJustification) } else { Ok(()) }
+}
 
 pub(crate) enum RestoreEvent {
     Warning(String),
@@ -42,8 +53,8 @@ pub(crate) struct RestoreContext<'a> {
     pub(crate) accepted: &'a [AcceptedLoss],
     /// Whether to publish even the messages that the queue has, or that an earlier restore has published.
     pub(crate) allows_duplicates: bool,
-    /// `None` in the team console, which has no files.
-    pub(crate) journal: Option<JournalSettings>,
+    /// Where its audit file is written. `None` in the team console, which has no files.
+    pub(crate) directory: Option<PathBuf>,
     pub(crate) stop: &'a CancellationToken,
     pub(crate) report: &'a (dyn Fn(RestoreEvent) + Sync),
 }
@@ -126,12 +137,12 @@ impl QueueRestore {
 
     /// Waits for another restore of the queue on this machine, and leaves out the lines that earlier ones have published.
     async fn open_journal(&mut self, context: &RestoreContext<'_>) -> Result<(), RestoreError> {
-        let Some(settings) = context.journal.clone() else { return Ok(()) };
+        let Some(directory) = context.directory.clone() else { return Ok(()) };
         let broker_id = self.broker.id().await.ok().flatten();
         let queue = self.messages.queue.clone();
-        let user = self.messages.restored_by.as_deref().unwrap_or(self.writer.user()).to_owned();
+        let request = self.to_request();
         let opened =
-            tokio::task::spawn_blocking(move || RestoreJournal::open(settings, &queue, broker_id, user))
+            tokio::task::spawn_blocking(move || RestoreJournal::open(&directory, &queue, broker_id, request))
                 .await;
         let mut journal = opened.unwrap_or_else(|error| Err(error.into())).map_err(RestoreError::Journal)?;
         if journal.has_earlier_restores() && !context.allows_duplicates {
@@ -139,6 +150,15 @@ impl QueueRestore {
         }
         self.journal = Some(journal);
         Ok(())
+    }
+
+    fn to_request(&self) -> KeptFor {
+        KeptFor {
+            operation: KeptOperation::Undo,
+            requested_by: Some(self.messages.restored_by.as_deref().unwrap_or(self.writer.user()).to_owned()),
+            approved_by: None,
+            justification: self.messages.justification.clone(),
+        }
     }
 
     /// Returns their number.
@@ -163,12 +183,15 @@ impl QueueRestore {
         let Some(topics) = self.broker.storage().topics().filter(|_| !messages.is_empty()) else {
             return Ok(());
         };
-        let user = self.messages.restored_by.as_deref().unwrap_or(self.writer.user());
-        let outcomes = topics.reopen(&self.messages.queue.name, &messages, user).await?;
+        let undone = self.messages.undone_replay.as_ref().map(|name| format!("{NAMESPACE}/{name}"));
+        let outcomes = topics
+            .reopen(&self.messages.queue.name, &messages, &self.to_request(), undone.as_deref())
+            .await?;
         for (line, outcome) in lines.iter().zip(&outcomes) {
             match outcome {
                 ReopenOutcome::Reopened => self.progress.reopened += 1,
                 ReopenOutcome::AlreadyOpen => self.progress.already_queued += 1,
+                ReopenOutcome::MovedAgain => self.progress.restored_before += 1,
                 ReopenOutcome::NeedsCopy => continue,
             }
             self.messages.skipped_lines.insert(line.number);

@@ -6,7 +6,6 @@ mod run;
 #[cfg(test)]
 mod tests;
 
-use crate::actions::replay::direct_replay::earlier_files::ReplayFiles;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use std::sync::Arc;
 use std::time::Duration;
@@ -67,12 +66,15 @@ pub(super) struct RestoreState {
     pub(super) unpublished: Option<String>,
 }
 
-/// The replay that a restore undoes.
-pub(super) struct UndoneArchive {
-    pub(super) files: ReplayFiles,
+/// What a user asks for in addition to the file.
+#[derive(Default)]
+pub(super) struct ConsoleRestoreRequest {
+    /// It can be empty.
+    pub(super) justification: String,
+    /// `None` for an upload.
+    pub(super) undone_replay: Option<String>,
     /// The only message to restore.
     pub(super) only: Option<Fingerprint>,
-    pub(super) justification: String,
 }
 
 /// One of the first messages of a file.
@@ -89,8 +91,7 @@ pub(super) struct ConsoleRestore {
     pub(super) queue: String,
     /// `None` in the local console.
     pub(super) requester: Option<TeamUser>,
-    /// `None` for an upload.
-    pub(super) undone: Option<Arc<UndoneArchive>>,
+    pub(super) request: ConsoleRestoreRequest,
     pub(super) sha256: String,
     /// Rounded up, which also limits the number of open restores.
     mebibytes: usize,

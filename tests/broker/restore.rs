@@ -55,9 +55,12 @@ async fn restored_dead_letter_equals_the_exported_one_and_is_not_copied_by_cc() 
         v.publish_with("", "work", headers).await;
         v.reject("work").await;
         v.wait_ready("dlq", 1).await;
-        let ended = run(&v, &["restore", "-"], "copy", &run(&v, &["export"], "dlq", "").out);
+        let ended =
+            run(&v, &["restore", "-", "-j", "a real order"], "copy", &run(&v, &["export"], "dlq", "").out);
         assert!(ended.code == 0 && ended.err.contains("CC and BCC"), "{}", ended.err);
         let [mut old, mut new] = [v.wait("dlq").await, v.wait("copy").await].map(convert::message);
+        let justification = new.properties.headers.as_mut().unwrap().remove("x-redrive-restored-for");
+        assert_eq!(justification, Some("a real order".into()));
         for name in ["x-redrive-restored-at", "x-redrive-restored-by", "x-redrive-restored-from"] {
             new.properties.headers.as_mut().unwrap().remove(name).expect(name);
         }

@@ -1,4 +1,5 @@
-// Exports three messages, and restores them with and without a cluster. tests/cluster/console/restore.rs checks the queues.
+// Restores an export of three messages with and without a cluster. The pipeline still has two of them.
+// tests/cluster/console/restore.rs checks the queues.
 
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
@@ -31,13 +32,15 @@ async function unusableFilesAreRefused(page, text) {
 
 async function restoreOnce(page, text) {
   const form = page.url();
+  await page.getByLabel("Why?").fill("a real order");
   await upload(page, gzipSync(text));
+  await see(page, "a real order");
   await button(page, "Restore 3 messages").waitFor();
   await check(page, "restore-check");
   const fromOtherPage = await page.request.post(page.url(), { headers: { origin: "null" } });
   assert.equal(fromOtherPage.status(), 403);
   await Promise.all([post(page, page.url()), post(page, page.url())]);
-  await see(page, /^0 of 3 messages restored \(3 already among/);
+  await see(page, /^1 of 3 messages restored \(2 already among/);
   await post(page, page.url());
   await check(page, "restore-result");
   await link(page, "Back to orders").click();
@@ -61,12 +64,13 @@ async function restoreWithoutCluster(address, vhost, text) {
   }
 }
 
-export async function restore(requester, viewer, writing, reading, vhost) {
+export async function restore(requester, viewer, writing, reading, vhost, exportFile) {
   const page = await open(requester);
   await link(page, /^orders$/).click();
-  await see(page, "3 messages read");
+  await see(page, "2 messages read");
   const [download] = await Promise.all([page.waitForEvent("download"), link(page, /^Export$/).click()]);
-  const text = await readFile(await download.path(), "utf8");
+  assert.equal((await readFile(await download.path(), "utf8")).trim().split("\n").length, 2);
+  const text = await readFile(exportFile, "utf8");
   await link(page, "Restore an export…").click();
   await see(page, "Up to 16 MiB");
   assert.equal(await post(await open(viewer), new URL(page.url()).pathname), 403);

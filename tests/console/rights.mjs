@@ -276,6 +276,14 @@ async function editIsApprovedByAnotherUser() {
   await outsider.get("/history.json", "[]", ["example.com"]);
 }
 
+async function discardIsApprovedByAnotherUser(fingerprint) {
+  const replay = `${REPLAYS}/drop`;
+  await reader.post(`${ORDERS}/replay?to=discard`, request("drop", { select: JSON.stringify({ fingerprints: [fingerprint] }) }), 303);
+  await inspector.post(`${replay}/approve`, approvalOf(await inspector.until(replay, 'name="plan"')), 303);
+  await reader.post(`${replay}/resume`, {}, 303);
+  await viewer.until(replay, "Audit records", ["Cancel the"]);
+}
+
 async function restoreNeedsItsVerbAndAnotherUser(file) {
   const form = `${ORDERS}/restore`;
   await reader.upload(form, file, "redrive-restorer");
@@ -328,8 +336,9 @@ try {
   await plansRevealNothingHidden();
   await approvalIsOffWithoutNames();
   await linksSurviveRestartAndRescan(links);
-  const file = await reader.post(`${ORDERS}/export?text=order-body`, {}, 200);
+  const file = await reader.post(`${ORDERS}/export?text=inner-body`, {}, 200);
   await editIsApprovedByAnotherUser();
+  await discardIsApprovedByAnotherUser(JSON.parse(file).fingerprint);
   await restoreNeedsItsVerbAndAnotherUser(file);
   await revokedRightEndsAccessToCaches();
 } finally {

@@ -2,6 +2,7 @@
 
 use redrive_testkit::command::{feed, keep_files_in, redrive};
 use redrive_testkit::printed::Printed;
+use tempfile::TempDir;
 
 use crate::orders::Orders;
 use crate::plain_console::{Console, find};
@@ -34,6 +35,32 @@ async fn search_finds_a_discarded_record_and_its_undo_adds_no_copy_to_a_compacte
         .run("inspect", &["--search=key=order-17"])
         .fails()
         .has("was replayed, and no later failure was found");
+}
+
+#[tokio::test]
+async fn colleague_undoes_a_discard_from_the_ledger_and_its_archive_then_brings_nothing_back() {
+    let orders = Orders::create(&[]).await;
+    orders.dead_letter(&["a", "b", "c"]).await;
+    let discarded = orders.run("discard", &["--yes", "-j", "a load test"]).succeeds().out;
+    let name = find(&discarded, r"redrive undo \S+").replace("redrive undo ", "");
+    let colleague = TempDir::new().unwrap();
+    let undo = |flags: &[&str]| {
+        Printed::of(keep_files_in(orders.command("undo").args([&name, "--yes"]).args(flags), &colleague))
+    };
+
+    undo(&["--message-id=0:1", "-j", "a real order"]).succeeds();
+    assert_eq!(orders.count(&[]), 1);
+    let found = orders.run("inspect", &["--message-id=0:1", "-o=json"]).succeeds().json();
+    assert_eq!(found["history"]["stories"][0]["events"][2]["justification"], "a real order");
+    for _ in 0..2 {
+        undo(&[]).succeeds();
+        assert_eq!(orders.count(&[]), 3);
+    }
+    orders.replay(&[]).succeeds();
+
+    orders.run("undo", &[&name, "--yes"]).succeeds();
+    assert_eq!((orders.count(&[]), orders.bodies(&orders.dlt).await.len()), (0, 3));
+    assert_eq!(orders.run("undo", &["misspelled", "--yes"]).code, 6);
 }
 
 #[tokio::test]
@@ -73,7 +100,7 @@ async fn reopening_is_removed_from_the_ledger_when_its_record_has_expired() {
 async fn console_tells_the_story_and_its_button_reopens_only_that_record() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["<b>", "other"]).await;
-    orders.run("replay", &["--yes", "--to=discard"]).succeeds();
+    orders.run("replay", &["--yes", "--no-archive", "--to=discard"]).succeeds();
     let mut command = redrive(&["console", "--allow-writes", "--broker", &orders.kafka.uri()]);
     keep_files_in(&mut command, &orders.directory);
     let console = Console::spawn(command).await;

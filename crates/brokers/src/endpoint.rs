@@ -175,19 +175,20 @@ impl BrokerEndpoint {
         }
     }
 
-    /// Nothing is resolved or connected yet.
-    /// The client with which a run reads and moves its messages.
-    pub fn client_for(&self, run: &RunSettings, guard: AddressGuard) -> Arc<dyn Broker> {
-        match (self, &run.undone_replay) {
+    /// The client with which a run reads and moves its messages. For the undo of a replay, which is named as
+    /// `namespace/name`, a log shows the records of that replay in place of its dead letters.
+    pub fn client_for(&self, undone_replay: Option<&str>, guard: AddressGuard) -> Arc<dyn Broker> {
+        match (self, undone_replay) {
             #[cfg(feature = "kafka")]
-            (Self::Kafka { endpoint, options }, undone_replay @ Some(_)) => {
-                let options = KafkaOptions { undone_replay: undone_replay.clone(), ..options.clone() };
+            (Self::Kafka { endpoint, options }, Some(replay)) => {
+                let options = KafkaOptions { undone_replay: Some(replay.to_owned()), ..options.clone() };
                 Kafka::client(endpoint.clone(), options, guard)
             }
             _ => self.client(guard),
         }
     }
 
+    /// Nothing is resolved or connected yet.
     pub fn client(&self, guard: AddressGuard) -> Arc<dyn Broker> {
         match self {
             Self::RabbitMq(endpoint) => RabbitMq::client(endpoint.clone(), guard),

@@ -1,6 +1,8 @@
 //! Kept originals: where they are, and what each records about its move. With that, a story needs no audit record.
 
-use crate::message::replay_header::{RESTORED_AT, RESTORED_BY, SET_ASIDE_AT, SET_ASIDE_BY, SUPERSEDED};
+use crate::message::replay_header::{
+    RESTORED_AT, RESTORED_BY, RESTORED_FOR, SET_ASIDE_AT, SET_ASIDE_BY, SUPERSEDED,
+};
 use crate::time::to_epoch_millis;
 use jiff::Timestamp;
 use std::time::Duration;
@@ -43,6 +45,17 @@ pub struct OriginalsPlace {
     pub max_bytes: Option<u64>,
 }
 
+/// Stands for the namespace in the name of a replay without a cluster.
+pub const DIRECT_NAMESPACE: &str = "redrive.cli";
+
+/// Whether `run` is the replay `whole`, or a part of it. Both are `namespace/name`. Without a cluster, a replay has one
+/// part for each target, and all but the first have a number after their name.
+pub fn is_part_of(run: &str, whole: &str) -> bool {
+    let has_parts = whole.split_once('/').is_some_and(|(namespace, _)| namespace == DIRECT_NAMESPACE);
+    let is_numbered = |(name, number): (&str, &str)| name == whole && number.parse::<u16>().is_ok();
+    run == whole || has_parts && run.rsplit_once('-').is_some_and(is_numbered)
+}
+
 /// A longer header is not Redrive's.
 const MAX_BYTES: usize = 16 << 10;
 
@@ -78,5 +91,19 @@ pub fn mark_restored(properties: &mut Properties, users: Option<&str>, now: Time
     let headers = properties.headers.get_or_insert_default();
     headers.insert(RESTORED_AT.to_owned(), to_epoch_millis(now).to_string().as_str().into());
     headers.remove(RESTORED_BY);
+    headers.remove(RESTORED_FOR);
     headers.extend(users.map(|users| (RESTORED_BY.to_owned(), users.into())));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_replay_without_a_cluster_has_numbered_parts() {
+        assert!(is_part_of("shop/fix", "shop/fix"));
+        assert!(!is_part_of("shop/fix-2", "shop/fix"));
+        assert!(is_part_of("redrive.cli/dead-000120-2", "redrive.cli/dead-000120"));
+        assert!(!is_part_of("redrive.cli/dead-000121", "redrive.cli/dead-000120"));
+    }
 }

@@ -28,9 +28,10 @@ pub fn last_replay(message: &Message) -> Option<&str> {
 /// Headers that would route a copy to further queues, and the counters of the queue that the message was in.
 pub(crate) const DELIVERY_HEADERS: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
 
-const SET_ASIDE_HEADERS: [&str; 9] = [
+const SET_ASIDE_HEADERS: [&str; 10] = [
     header::KEPT_FOR,
     header::RESTORED_AT,
+    header::RESTORED_FOR,
     header::RESTORED_FROM,
     header::RESTORED_BY,
     header::SET_ASIDE_AT,

@@ -142,7 +142,7 @@ impl QueueRestore {
             return Ok(0);
         }
         // The messages of an archive have left the queue, so an identical message there is another one.
-        let has_left = self.messages.has_left_queue;
+        let has_left = self.messages.undone_replay.is_some();
         self.skip_lines(|line| {
             queued.take(QueuedKey::RestoredFrom(line.exported))
                 || !has_left && queued.take(QueuedKey::Same(line.exported))

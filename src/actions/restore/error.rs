@@ -32,6 +32,8 @@ pub(crate) enum RestoreError {
     Empty(u64),
     #[error("the file has no message with the fingerprint {0}, or its replay has not removed that message")]
     NoSuchFingerprint(Fingerprint),
+    #[error("the justification is too long: write at most {} characters", super::MAX_JUSTIFICATION)]
+    LongJustification,
     #[error("the file has become shorter")]
     Shortened,
     #[error("the vhost {vhost:?} has no queue {queue:?}")]

@@ -4,11 +4,12 @@
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_dead_letter::kept::KeptFor;
 use redrive_worker::audit::{AuditRecord, AuditSubject, AuditedResource, AuditedResult};
 use sha2::{Digest, Sha256};
 
@@ -19,13 +20,6 @@ use crate::actions::replay::direct_replay::earlier_files::{AUDIT_SUFFIX, Earlier
 use crate::actions::replay::direct_replay::files::{open_durable, replay_name};
 
 const READ_TIMEOUT: Duration = Duration::from_secs(120);
-
-/// Where and as what a restore is recorded.
-#[derive(Clone)]
-pub(crate) struct JournalSettings {
-    pub(crate) directory: PathBuf,
-    pub(crate) justification: String,
-}
 
 /// Its methods block.
 pub(super) struct RestoreJournal {
@@ -41,19 +35,18 @@ pub(super) struct RestoreJournal {
 
 impl RestoreJournal {
     pub(super) fn open(
-        settings: JournalSettings,
+        directory: &Path,
         queue: &ReadableQueue,
         broker_id: Option<String>,
-        user: String,
+        request: KeptFor,
     ) -> io::Result<Self> {
-        let JournalSettings { directory, justification } = settings;
         let queue_hash = Sha256::digest(format!("{}\n{}", queue.vhost, queue.name));
         let lock = open_durable(&directory.join(format!(".restore-{queue_hash:.16x}.lock")), false)?;
         lock.lock()?;
 
         let mut earlier = HashMap::new();
         let mut files = EarlierFiles::new(queue.clone(), broker_id.clone(), READ_TIMEOUT);
-        for replay in files.find_replays(std::slice::from_ref(&directory)) {
+        for replay in files.find_replays(&[directory.to_owned()]) {
             if replay.first_record.outcome == AuditedResult::Restored {
                 files.read_records(&replay.audit_file, |record| {
                     record.line.into_iter().for_each(|line| *earlier.entry(line).or_default() += 1);
@@ -67,8 +60,8 @@ impl RestoreJournal {
             broker_id,
             vhost: queue.vhost.clone(),
             queue: queue.name.clone(),
-            requested_by: Some(user),
-            justification,
+            requested_by: request.requested_by,
+            justification: request.justification,
             ..AuditSubject::default()
         };
         Ok(Self { about, path, file: None, earlier, _lock: lock })

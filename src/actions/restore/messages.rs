@@ -1,7 +1,7 @@
 //! Turns the lines of an export into the messages that a restore publishes.
 
 use jiff::Timestamp;
-use redrive_dead_letter::rewrite::header::RESTORED_FROM;
+use redrive_dead_letter::rewrite::header::{RESTORED_FOR, RESTORED_FROM};
 use redrive_replay::originals::content_link;
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,8 +110,10 @@ pub(crate) struct ExportMessages {
     pub(crate) restored_by: Option<String>,
     /// The file's name without its directory. `None` for a pipe and an upload.
     pub(crate) file_name: Option<String>,
-    /// Whether the file is an archive, whose messages are known to have left the queue. Identical ones may have stayed.
-    pub(crate) has_left_queue: bool,
+    /// It can be empty.
+    pub(crate) justification: String,
+    /// Set if the file has the originals of this replay, which have left the queue. Identical ones may have stayed.
+    pub(crate) undone_replay: Option<String>,
     /// When the restore began.
     pub(crate) time: Timestamp,
 }
@@ -207,20 +209,19 @@ impl ExportMessages {
         Some(format!("{:.32x}", Sha256::new().chain_update(name).chain_update(text).finalize()))
     }
 
-    /// Records the restore in the message, unless its headers have no room for that.
+    /// Records the restore in the message, as far as its headers have room for that.
     fn mark(&self, properties: &mut Properties, exported: Fingerprint, writer: &dyn QueueWriter) {
         let mut marked = properties.clone();
-        kept::mark_restored(
-            &mut marked,
-            Some(self.restored_by.as_deref().unwrap_or(writer.user())),
-            self.time,
-        );
-        marked
-            .headers
-            .get_or_insert_default()
-            .insert(RESTORED_FROM.to_owned(), exported.to_string().as_str().into());
-        if writer.check(&marked).is_ok() {
-            *properties = marked;
+        let user = self.restored_by.as_deref().unwrap_or(writer.user());
+        kept::mark_restored(&mut marked, Some(user), self.time);
+        for (name, value) in [(RESTORED_FROM, &exported.to_string()), (RESTORED_FOR, &self.justification)] {
+            if value.is_empty() {
+                continue;
+            }
+            marked.headers.get_or_insert_default().insert(name.to_owned(), value.as_str().into());
+            if writer.check(&marked).is_ok() {
+                properties.clone_from(&marked);
+            }
         }
     }
 
@@ -272,7 +273,8 @@ impl ExportMessages {
             );
             writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
             let unmarked = super::duplicates::unmarked_link(&line.message);
-            let (content, message_id) = (content_link(&line.message), line.message.properties.message_id);
+            let content = content_link(&line.message);
+            let message_id = line.message.properties.message_id;
             let prepared =
                 AppendedMessage { origin: line.message.origin, properties, body: line.message.body };
             let hash = self.hash_line(&text, logged.is_some());

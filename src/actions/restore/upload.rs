@@ -86,7 +86,8 @@ impl UploadedExport {
             queue,
             restored_by,
             file_name: None,
-            has_left_queue: false,
+            justification: String::new(),
+            undone_replay: None,
             time: jiff::Timestamp::now(),
         }
     }

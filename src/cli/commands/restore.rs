@@ -4,9 +4,9 @@ mod command_error;
 mod undo;
 mod unfinished;
 
-use crate::actions::replay::direct_replay::earlier_files::ARCHIVE_SUFFIX;
+use crate::actions::replay::direct_replay::earlier_files::replay_of_archive;
 use crate::actions::replay::direct_replay::files::create_state_directory;
-use crate::actions::restore::{JournalSettings, RestoreProgress};
+use crate::actions::restore::check_justification;
 use jiff::Timestamp;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -24,6 +24,7 @@ use self::unfinished::UnfinishedArchiveArguments;
 use super::replay::text::clean;
 use crate::actions::restore::{
     CheckedExport, ExportFile, ExportMessages, QueueRestore, RestoreContext, RestoreError, RestoreEvent,
+    RestoreProgress,
 };
 use crate::cli::cluster::Cluster;
 use crate::cli::flags::accept_loss::{ExitArgument, to_accepted_losses};
@@ -60,6 +61,10 @@ pub(in crate::cli) struct RestoreArguments {
     #[command(flatten)]
     queue: QueueArguments,
 
+    /// Reason for the restore. Each message and its audit record keep it.
+    #[arg(short, long, value_name = "TEXT", value_parser = parse_justification)]
+    justification: Option<String>,
+
     /// Restore the file even if lines are missing or reordered, for example because you have filtered it.
     #[arg(long)]
     allow_partial: bool,
@@ -94,6 +99,10 @@ pub(in crate::cli) struct RestoreArguments {
     cluster: Cluster,
 }
 
+fn parse_justification(text: &str) -> Result<String, RestoreError> {
+    check_justification(text).map(|()| text.to_owned())
+}
+
 pub(in crate::cli) fn run(arguments: &RestoreArguments) -> CommandOutcome {
     crate::cli::block_on(restore(arguments)).unwrap_or_else(fail)
 }
@@ -110,6 +119,7 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
     };
     let messages = ExportMessages {
         restored_by,
+        justification: arguments.justification.clone().unwrap_or_default(),
         reader: ExportReader::new(
             arguments.from_line,
             arguments.allow_partial || arguments.fingerprint.is_some(),
@@ -123,7 +133,6 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
         broker: &arguments.broker,
         accepted: &arguments.accept_loss,
         allows_duplicates: arguments.unfinished.allow_duplicates,
-        justification: String::new(),
     };
     let progress = restore_file(messages, skip_lines, undeleted_lines.as_ref(), &chosen, &request).await?;
     if progress.skipped() > 0 && !chosen.capabilities().has_ledger {
@@ -137,7 +146,6 @@ struct RestoreRequest<'a> {
     broker: &'a BrokerAccess,
     accepted: &'a [ExitArgument],
     allows_duplicates: bool,
-    justification: String,
 }
 
 async fn choose_queue(
@@ -161,7 +169,8 @@ fn to_messages(file: ExportFile, path: &str, chosen: &ChosenQueue) -> ExportMess
         skipped_lines: BTreeSet::new(),
         queue: chosen.queue.clone(),
         restored_by: None,
-        has_left_queue: file_name.as_ref().is_some_and(|name| name.contains(ARCHIVE_SUFFIX)),
+        justification: String::new(),
+        undone_replay: replay_of_archive(path).map(str::to_owned),
         file_name,
         time: Timestamp::now(),
     }
@@ -252,9 +261,6 @@ async fn publish(
 ) -> Result<(), RestoreError> {
     let directory = create_state_directory()
         .inspect_err(|error| eprintln!("warning: this restore leaves no audit file, because {error}"));
-    let journal = directory
-        .ok()
-        .map(|directory| JournalSettings { directory, justification: request.justification.clone() });
     let bar = ProgressBar::new(restore.total());
     let report = |event| match event {
         RestoreEvent::Warning(text) => eprintln!("warning: {}", clean(&text)),
@@ -263,7 +269,7 @@ async fn publish(
     let context = RestoreContext {
         accepted: &to_accepted_losses(request.accepted),
         allows_duplicates: request.allows_duplicates,
-        journal,
+        directory: directory.ok(),
         stop: &chosen.stop,
         report: &report,
     };

@@ -5,7 +5,7 @@ mod local;
 use super::undo;
 use redrive_resources::replay_history::FinishedReplay;
 use std::cmp::Reverse;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use axum::extract::State;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -151,6 +151,19 @@ impl HistoryRow {
     }
 }
 
+/// The namespaces and names of the replays whose messages have all come back.
+fn find_undone(recorded: &[RecordedReplay]) -> HashSet<(String, String)> {
+    let mut balances = HashMap::<_, i64>::new();
+    for RecordedReplay { namespace, replay, .. } in recorded {
+        let (name, change) = match replay.undone_replay() {
+            Some(undone) => (undone, -replay.moved.unwrap_or_default()),
+            None => (&*replay.name, replay.removed()),
+        };
+        *balances.entry((namespace.clone(), name.to_owned())).or_default() += change;
+    }
+    balances.into_iter().filter(|(_, balance)| *balance == 0).map(|(key, _)| key).collect()
+}
+
 /// The newest first.
 async fn rows(console: &Console) -> Result<Vec<HistoryRow>, PageError> {
     if !console.has_cluster() {
@@ -160,6 +173,7 @@ async fn rows(console: &Console) -> Result<Vec<HistoryRow>, PageError> {
         tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;
     // The CRDs and roles of earlier versions lack histories.
     let mut deleted = RecordedReplay::all(console.list::<ReplayHistory>().await.unwrap_or_default());
+    let undone = find_undone(&deleted);
     let uids: HashSet<_> = replays.iter().filter_map(ResourceExt::uid).collect();
     deleted.retain(|recorded| !uids.contains(&recorded.replay.uid));
     let deleted = deleted.into_iter().map(|recorded| HistoryRow::of_history(recorded, console));
@@ -174,6 +188,9 @@ async fn rows(console: &Console) -> Result<Vec<HistoryRow>, PageError> {
                 .map(|record| HistoryRow::of_record(pipeline, record))
                 .filter(|row| !existing.contains(&key(row))),
         );
+    }
+    for row in rows.iter_mut().filter(|row| undone.contains(&key(row))) {
+        row.undo_in = None;
     }
     rows.sort_by_key(|row| Reverse(row.time()));
     Ok(rows)

@@ -2,6 +2,7 @@
 
 pub(in crate::console) mod confirm;
 
+use crate::actions::restore::MAX_JUSTIFICATION;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,7 +31,7 @@ use crate::console::team::TeamUser;
 
 const TITLE: &str = "Restore an export";
 /// The file, and the form around it.
-pub(in crate::console) const MAX_REQUEST_BYTES: usize = ((UPLOAD_LIMIT.mebibytes as usize) << 20) + 4_096;
+pub(in crate::console) const MAX_REQUEST_BYTES: usize = ((UPLOAD_LIMIT.mebibytes as usize) << 20) + 8_192;
 /// How long a slow upload can keep other uploads waiting.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -91,12 +92,13 @@ fn render(console: &Console, queue: &ShownQueue, filter: &MessageFilter, problem
         form.card.form method="post" enctype="multipart/form-data" {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(problem)) } }
             p {
-                "A restore adds the " (words.messages) " of an export to the end of the " (words.queue) ", for example to undo a discard."
+                "A restore adds the " (words.messages) " of an export to the end of the " (words.queue) "."
                 @if console.team().is_some() { " Another user must approve it." }
             }
             label { "Export file" input type="file" name="file" required;
                 small { "Up to " (UPLOAD_LIMIT.mebibytes) " MiB of text, plain or compressed with gzip. For a larger file, use redrive restore." }
             }
+            label { "Why? (optional)" input name="justification" maxlength=(MAX_JUSTIFICATION) autocomplete="off"; }
             div.actions {
                 button.button.primary { "Check the file" }
                 span.muted { "No " (words.message) " is restored until the next page is confirmed." }
@@ -125,7 +127,7 @@ pub(in crate::console) async fn upload(
     let queue = writable_queue(&console, scope, name, &filter).await?;
     let requester = console.team().map(|_| TeamUser::current()).transpose()?;
     let turn = console.restores.upload_turn.clone().acquire_owned().await.map_err(PageError::invalid)?;
-    let file = timeout(UPLOAD_TIMEOUT, receive_file(request))
+    let UploadForm { file, justification } = timeout(UPLOAD_TIMEOUT, receive_form(request))
         .await
         .map_err(|_| PageError::invalid("the upload is too slow: compress the file with gzip"))??;
     let source = queue.source.clone();
@@ -133,7 +135,7 @@ pub(in crate::console) async fn upload(
     // The task keeps the turn for as long as it has the file, even if the browser disconnects.
     let check = tokio::spawn(async move {
         let _turn = turn;
-        ConsoleRestore::check(source, file, requester, &stop).await
+        ConsoleRestore::check(source, file, justification, requester, &stop).await
     });
     match check.await.map_err(PageError::invalid)? {
         Ok(restore) => {
@@ -148,7 +150,12 @@ pub(in crate::console) async fn upload(
     }
 }
 
-async fn receive_file(request: Request) -> Result<Bytes, PageError> {
+struct UploadForm {
+    file: Bytes,
+    justification: String,
+}
+
+async fn receive_form(request: Request) -> Result<UploadForm, PageError> {
     let too_large = || PageError::invalid(UploadError::from(InputFileError::TooLarge(UPLOAD_LIMIT)));
     let length = request.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
     if length > Some(MAX_REQUEST_BYTES) {
@@ -163,10 +170,14 @@ async fn receive_file(request: Request) -> Result<Bytes, PageError> {
     };
     let not_one_file = || PageError::invalid("choose exactly one file");
     let mut form = Multipart::from_request(request, &()).await.map_err(|_| not_one_file())?;
-    let field = form.next_field().await.map_err(explain)?.ok_or_else(not_one_file)?;
-    let file = field.bytes().await.map_err(explain)?;
-    if form.next_field().await.map_err(explain)?.is_some() {
-        return Err(not_one_file());
+    let mut file = None;
+    let mut justification = String::new();
+    while let Some(field) = form.next_field().await.map_err(explain)? {
+        if field.name() == Some("justification") {
+            justification = field.text().await.map_err(explain)?;
+        } else if file.replace(field.bytes().await.map_err(explain)?).is_some() {
+            return Err(not_one_file());
+        }
     }
-    Ok(file)
+    Ok(UploadForm { file: file.ok_or_else(not_one_file)?, justification })
 }

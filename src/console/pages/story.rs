@@ -2,6 +2,7 @@
 
 use super::parts::link_button;
 use super::undo;
+use crate::actions::replay::direct_replay::NAMESPACE;
 use crate::actions::replay::direct_replay::earlier_files::replay_of_archive;
 use redrive_replay::inspection::story::CopyPlace;
 use std::sync::Arc;
@@ -90,9 +91,10 @@ impl StorySection {
             _ if self.is_read_only => Err(READ_ONLY),
             (Some(pipeline), _) => {
                 let namespace = pipeline.metadata.namespace.as_deref().unwrap_or_default();
-                source.pipeline_replay(namespace, &pipeline.dead_letter_queues()).ok_or(USE_COMMAND)
+                source.replay_in(namespace, &pipeline.dead_letter_queues()).ok_or(USE_COMMAND)
             }
             (None, CopyPlace::Archive(path)) => replay_of_archive(path).ok_or(USE_COMMAND),
+            (None, CopyPlace::Settled) => source.replay_in(NAMESPACE, &[]).ok_or(USE_COMMAND),
             (None, _) => Err(USE_COMMAND),
         };
         let address =

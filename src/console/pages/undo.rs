@@ -1,5 +1,5 @@
 //! The form that undoes a replay or discard, or one of its messages. With a cluster it plans a `DlqReplay`, and without
-//! one it hands the archive to a restore.
+//! one it hands the originals to a restore.
 
 use std::sync::Arc;
 
@@ -12,17 +12,15 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_resources::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayFrom, Selection, UndoneReplay};
 use serde::Deserialize;
-use tokio::task::spawn_blocking;
 
 use super::layout::PageLayout;
 use super::new_replay::{PLAN_LIFETIME, submit};
 use super::restore::writable_queue;
 use super::{ConsoleState, PageResult};
 use crate::actions::replay::create::generated_name;
-use crate::actions::replay::direct_replay::earlier_files::ReplayFiles;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
-use crate::console::restores::{ConsoleRestore, UndoneArchive};
+use crate::console::restores::ConsoleRestore;
 use crate::console::state::Console;
 use redrive_dead_letter::words::capitalized;
 
@@ -84,7 +82,7 @@ pub(in crate::console) async fn create(
     let only =
         query.fingerprint.map(|text| text.parse::<Fingerprint>()).transpose().map_err(PageError::invalid)?;
     if !console.has_cluster() {
-        return restore_archive(&console, scope, name, replay, only, form.justification).await;
+        return restore_originals(&console, scope, name, replay, only, form.justification).await;
     }
     let spec = DlqReplaySpec {
         pipeline_ref: PipelineRef { name },
@@ -102,7 +100,7 @@ pub(in crate::console) async fn create(
     submit(&console, scope, &MessageFilter::default(), DlqReplay::new(&form.name, spec), "").await
 }
 
-async fn restore_archive(
+async fn restore_originals(
     console: &Console,
     vhost: String,
     name: String,
@@ -111,14 +109,9 @@ async fn restore_archive(
     justification: String,
 ) -> PageResult {
     let filter = MessageFilter::default();
-    let queue = writable_queue(console, vhost, name.clone(), &filter).await?;
-    let files = spawn_blocking(move || ReplayFiles::find(&replay)).await.ok().flatten();
-    let files = files.filter(|files| files.first_record.about.queue == name && !files.archives.is_empty());
-    let files = files.ok_or_else(|| {
-        PageError::invalid("This machine has no archive of that replay. It may have expired.")
-    })?;
-    let undone = UndoneArchive { files, only, justification };
-    let check = ConsoleRestore::check_archive(queue.source.clone(), undone, &console.scans.stop);
+    let queue = writable_queue(console, vhost, name, &filter).await?;
+    let check =
+        ConsoleRestore::check_undo(queue.source.clone(), replay, only, justification, &console.scans.stop);
     let restore =
         Box::pin(check).await.map_err(|error| PageError::invalid(capitalized(&error.describe())))?;
     let page = super::restore::address(&queue, &filter, &restore, "");

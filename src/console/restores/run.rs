@@ -1,11 +1,11 @@
 //! Checks an uploaded export, and publishes it in the background after its confirmation.
 
-use super::UndoneArchive;
+use super::ConsoleRestoreRequest;
 use crate::actions::input_file::{SizeLimit, read_bytes};
-use crate::actions::replay::direct_replay::earlier_files::ARCHIVE_SUFFIX;
+use crate::actions::replay::direct_replay::earlier_files::{ARCHIVE_SUFFIX, ReplayFiles};
 use crate::actions::replay::direct_replay::files::create_state_directory;
-use crate::actions::restore::JournalSettings;
 use crate::actions::restore::upload::UPLOAD_LIMIT;
+use crate::actions::restore::{UndoFiles, UndoFilesError, check_justification};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -44,6 +44,10 @@ pub(in crate::console) enum ConsoleRestoreError {
     #[error(transparent)]
     Check(#[from] RestoreError),
     #[error(transparent)]
+    FindOriginals(#[from] Box<UndoFilesError>),
+    #[error("nothing is left to undo of {0}")]
+    NothingToUndo(String),
+    #[error(transparent)]
     Task(#[from] JoinError),
     #[error("the queue was deleted with the restored messages: declare it, and restore the whole file")]
     QueueDeleted,
@@ -65,12 +69,17 @@ impl ConsoleRestoreError {
         match self {
             Self::Check(error) => error.needs_flag(),
             Self::Stopped { source, can_continue, .. } => *can_continue || source.needs_flag(),
-            Self::Upload(_) | Self::OpenQueue(_) | Self::Task(_) | Self::QueueDeleted => false,
+            Self::Upload(_)
+            | Self::OpenQueue(_)
+            | Self::FindOriginals(_)
+            | Self::NothingToUndo(_)
+            | Self::Task(_)
+            | Self::QueueDeleted => false,
         }
     }
 }
 
-impl UndoneArchive {
+impl ConsoleRestoreRequest {
     fn includes(&self, message: &Message) -> bool {
         self.only.is_none_or(|only| only == Fingerprint::of(message))
     }
@@ -89,7 +98,7 @@ impl CheckedRestore {
         source: &QueueSource,
         export: &UploadedExport,
         restored_by: Option<String>,
-        undone: Option<&UndoneArchive>,
+        request: &ConsoleRestoreRequest,
         stop: &CancellationToken,
     ) -> Result<Self, ConsoleRestoreError> {
         let (mut queue, broker) = source.open().await.map_err(ConsoleRestoreError::OpenQueue)?;
@@ -104,10 +113,11 @@ impl CheckedRestore {
             open.close().await;
         }
         let mut messages = export.for_queue(queue.clone(), restored_by);
-        if let Some(undone) = undone {
-            messages.has_left_queue = true;
-            messages.file_name = Some(format!("{}{ARCHIVE_SUFFIX}", undone.files.name()));
-            messages.retain(|message| undone.includes(message))?;
+        messages.justification.clone_from(&request.justification);
+        if let Some(name) = &request.undone_replay {
+            messages.undone_replay = Some(name.clone());
+            messages.file_name = Some(format!("{name}{ARCHIVE_SUFFIX}"));
+            messages.retain(|message| request.includes(message))?;
         }
         let mut restore = QueueRestore::open(client, messages, BTreeSet::new()).await?;
         match spawn_blocking(move || (restore.check(), restore)).await? {
@@ -140,37 +150,51 @@ impl ConsoleRestore {
     pub(in crate::console) async fn check(
         source: QueueSource,
         file: Bytes,
+        justification: String,
         requester: Option<TeamUser>,
         stop: &CancellationToken,
     ) -> Result<Self, ConsoleRestoreError> {
         let export = spawn_blocking(move || UploadedExport::decode(&file)).await??;
-        Self::check_export(source, export, requester, None, stop).await
+        let request = ConsoleRestoreRequest { justification, ..ConsoleRestoreRequest::default() };
+        Self::check_export(source, export, requester, request, stop).await
     }
 
-    /// As [`Self::check`], for the archives of a replay on this machine.
-    pub(in crate::console) async fn check_archive(
+    /// As [`Self::check`], for the originals of a replay without a cluster.
+    pub(in crate::console) async fn check_undo(
         source: QueueSource,
-        undone: UndoneArchive,
+        replay: String,
+        only: Option<Fingerprint>,
+        justification: String,
         stop: &CancellationToken,
     ) -> Result<Self, ConsoleRestoreError> {
-        let paths = undone.files.archives.clone();
+        let (queue, broker) = source.open().await.map_err(ConsoleRestoreError::OpenQueue)?;
+        let name = replay.clone();
+        let local = spawn_blocking(move || ReplayFiles::find(&name)).await?;
+        let files = UndoFiles::find(&replay, local, &queue, &broker, stop).await.map_err(Box::new)?;
+        if files.paths.is_empty() {
+            return Err(ConsoleRestoreError::NothingToUndo(replay));
+        }
         let read = move || {
             let limit = SizeLimit { explanation: ": use redrive undo", ..UPLOAD_LIMIT };
-            let parts: Vec<_> = paths.iter().map(|path| read_bytes(path, limit)).collect::<Result<_, _>>()?;
+            let parts: Vec<_> =
+                files.paths.iter().map(|path| read_bytes(path, limit)).collect::<Result<_, _>>()?;
+            drop(files);
             UploadedExport::decode(&parts.concat())
         };
-        Self::check_export(source, spawn_blocking(read).await??, None, Some(Arc::new(undone)), stop).await
+        let request = ConsoleRestoreRequest { justification, undone_replay: Some(replay), only };
+        Self::check_export(source, spawn_blocking(read).await??, None, request, stop).await
     }
 
     async fn check_export(
         source: QueueSource,
         export: UploadedExport,
         requester: Option<TeamUser>,
-        undone: Option<Arc<UndoneArchive>>,
+        request: ConsoleRestoreRequest,
         stop: &CancellationToken,
     ) -> Result<Self, ConsoleRestoreError> {
+        check_justification(&request.justification)?;
         let name = requester.as_ref().map(|user| user.name.clone());
-        let open = Box::pin(CheckedRestore::open(&source, &export, name, undone.as_deref(), stop)).await?;
+        let open = Box::pin(CheckedRestore::open(&source, &export, name, &request, stop)).await?;
         open.restore.close().await;
         let messages = open.checked.totals.messages;
         let warnings = open
@@ -179,14 +203,13 @@ impl ConsoleRestore {
             .iter()
             .map(|(text, count)| format!("{count} of {messages} messages: {text}"))
             .collect();
-        let is_wanted = |message: &Message| undone.as_ref().is_none_or(|undone| undone.includes(message));
         let samples = export
             .messages()
-            .filter(is_wanted)
+            .filter(|message| request.includes(message))
             .take(MAX_SAMPLES)
             .map(|message| to_sample(&message, &open.queue))
             .collect();
-        let origins = match undone {
+        let origins = match request.undone_replay {
             Some(_) => ExportOrigins::default(),
             None => count_origins(export.clone(), open.queue.clone(), &open.broker).await?,
         };
@@ -195,7 +218,7 @@ impl ConsoleRestore {
             source,
             queue: open.queue.name,
             requester,
-            undone,
+            request,
             sha256: export.sha256(),
             mebibytes: export.0.len().div_ceil(1 << 20),
             messages,
@@ -237,18 +260,14 @@ impl ConsoleRestore {
         stop: &CancellationToken,
     ) -> Result<(), ConsoleRestoreError> {
         let words = self.source.capabilities().words;
-        let mut open =
-            CheckedRestore::open(&self.source, export, restored_by, self.undone.as_deref(), stop).await?;
+        let mut open = CheckedRestore::open(&self.source, export, restored_by, &self.request, stop).await?;
         let report = |event| match event {
             RestoreEvent::Warning(text) => self.state().warnings.push(text),
             RestoreEvent::Restored(count) => self.state().restored = count,
         };
-        let justification =
-            self.undone.as_ref().map(|undone| undone.justification.clone()).unwrap_or_default();
         let directory = self.requester.is_none().then(create_state_directory).and_then(Result::ok);
-        let journal = directory.map(|directory| JournalSettings { directory, justification });
         let context =
-            RestoreContext { accepted: &[], allows_duplicates: false, journal, stop, report: &report };
+            RestoreContext { accepted: &[], allows_duplicates: false, directory, stop, report: &report };
         let result = open.restore.publish(&context).await;
         let progress = open.restore.close().await;
         self.state().may_have_published = progress.may_have_published();

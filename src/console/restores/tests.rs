@@ -35,7 +35,7 @@ fn upload_to(namespace: &str, user: &str) -> Arc<ConsoleRestore> {
             groups: Vec::new(),
             client,
         }),
-        undone: None,
+        request: ConsoleRestoreRequest::default(),
         sha256: String::new(),
         mebibytes: 8,
         messages: 1,

@@ -138,7 +138,7 @@ async fn prepare_broker(
     let endpoint = replay_endpoint(pipeline, context, failed_before)
         .await
         .map_err(|error| failure(error.to_string(), true))?;
-    let broker = endpoint.client_for(run, context.replays.guard.clone());
+    let broker = endpoint.client_for(run.undone_replay.as_deref(), context.replays.guard.clone());
     let ordinary = endpoint.client(context.replays.guard.clone());
     let explain = |error: ScanError| to_failure(&error, true, run, pipeline);
     let may_have_run = !replay.is_automatic() && !replay.spec.dry_run;

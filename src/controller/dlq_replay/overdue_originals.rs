@@ -74,7 +74,8 @@ pub(super) fn schedule(
     if times.is_empty() || !pipeline.spec.broker.has_topology() {
         return;
     }
-    let (pipeline, context) = (pipeline.clone(), context.clone());
+    let pipeline = pipeline.clone();
+    let context = context.clone();
     tokio::spawn(async move {
         for time in times {
             tokio::time::sleep(

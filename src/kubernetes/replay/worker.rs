@@ -169,7 +169,7 @@ impl WorkerInput {
         let trail = AuditTrail::new(about, stream, required, self.print_records);
         let retry_queues = pipeline.retry_queues_of(&replay.spec);
         let plan = WorkerPlan {
-            broker: self.endpoint.client_for(&run, self.guard.clone()),
+            broker: self.endpoint.client_for(run.undone_replay.as_deref(), self.guard.clone()),
             run,
             messages: self.messages.clone().filter(|_| shown.has_stored_list()),
             shown,

@@ -4,6 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use lapin::BasicProperties;
+use lapin::options::BasicAckOptions;
 use redrive_testkit::command::keep_files_in;
 use serde_json::json;
 
@@ -30,14 +31,19 @@ async fn upload_is_restored_once_and_only_with_write_rights() {
     for body in BODIES {
         wire.publish_with_body("", DLQ, vec![BasicProperties::default()], body).await;
     }
+    let directory = tempfile::tempdir().unwrap();
+    let export = format!("{}/export.jsonl", directory.path().display());
+    fs::write(&export, run_on_broker(&world, "export", &["--queue", DLQ]).await).unwrap();
+    wire.poll(DLQ).await.unwrap().unwrap().ack(BasicAckOptions::default()).await.unwrap();
+    world.until_messages(&[(DLQ, 2)]).await;
     let requester = console(&world, "requester", &["get", "list", "create", "patch"]).await;
     let viewer = console(&world, "viewer", &["get", "list"]).await;
-    let directory = tempfile::tempdir().unwrap();
     let writing =
         Started::new(keep_files_in(without_cluster(&world).arg("--allow-writes"), &directory)).await;
     let reading = Started::new(&mut without_cluster(&world)).await;
 
-    browse("restore", &[&requester.word, &viewer.word, &writing.word, &reading.word, &world.vhost]).await;
+    browse("restore", &[&requester.word, &viewer.word, &writing.word, &reading.word, &world.vhost, &export])
+        .await;
     world.until_messages(&[(DLQ, 3), ("copy", 3), ("small", 0)]).await;
     assert_eq!(Vec::from_iter(wire.drain("copy").await.into_iter().map(|message| message.data)), BODIES);
     world.leave().await;

@@ -66,6 +66,6 @@ async fn each_request_to_the_team_console_has_only_the_current_rights_of_its_use
     command.args([env!("CARGO_BIN_EXE_redrive"), &world.namespace, SECRET]);
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    world.until_messages(&[(DLQ, 4), (SOURCE, 1)]).await;
+    world.until_messages(&[(DLQ, 3), (SOURCE, 1)]).await;
     world.leave().await;
 }

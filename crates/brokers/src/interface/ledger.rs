@@ -21,6 +21,8 @@ pub enum ReopenOutcome {
     Reopened,
     /// The ledger did not hide it.
     AlreadyOpen,
+    /// It has come back since the undone replay, and the ledger hides it because of a later one.
+    MovedAgain,
     /// The log no longer has it, or the user can't use the ledger.
     NeedsCopy,
 }
@@ -31,7 +33,7 @@ pub struct LoggedEvent {
     pub time: Timestamp,
     /// As `namespace/name`. `None` for a restore.
     pub replay: Option<String>,
-    /// A restore has the operation `Undo`, and no justification.
+    /// A restore has the operation `Undo`.
     pub kept_for: KeptFor,
 }
 

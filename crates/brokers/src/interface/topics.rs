@@ -1,6 +1,7 @@
 //! The topics of a pipeline, on a broker that has topics instead of queues.
 
 use futures::future::BoxFuture;
+use redrive_dead_letter::kept::KeptFor;
 use redrive_topology::finding::Finding;
 
 use super::error::BrokerError;
@@ -16,7 +17,8 @@ pub trait DeadLetterTopics: Send + Sync {
     /// As [`Self::ledger`], but first creates the ledger and records its start, if the user may.
     fn prepare_ledger<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>>;
 
-    /// Makes replayed or discarded messages dead letters again, and records the user. Returns one outcome for each.
+    /// Makes replayed or discarded messages dead letters again, and records the user. Returns one outcome for each. With
+    /// `undone_replay`, as `namespace/name`, it leaves the messages that another replay has moved.
     ///
     /// # Errors
     /// [`BrokerError::InUse`] while a replay is running.
@@ -24,8 +26,16 @@ pub trait DeadLetterTopics: Send + Sync {
         &'a self,
         queue: &'a str,
         messages: &'a [LoggedMessage],
-        by: &'a str,
+        by: &'a KeptFor,
+        undone_replay: Option<&'a str>,
     ) -> BoxFuture<'a, Result<Vec<ReopenOutcome>, BrokerError>>;
+
+    /// What the ledger records about a replay, which is named as `namespace/name`.
+    fn logged_replay<'a>(
+        &'a self,
+        queue: &'a str,
+        replay: &'a str,
+    ) -> BoxFuture<'a, Result<Option<KeptFor>, BrokerError>>;
 
     /// The ledger's entries about moves and restores of the messages with these ids.
     fn logged_events<'a>(

@@ -3,6 +3,7 @@
 use super::target_watch::KafkaTargetReader;
 use crate::interface::{RunMarkPlace, RunMarks};
 use crate::polled_target::TargetReader;
+use redrive_dead_letter::kept::KeptFor;
 use redrive_dead_letter::kept::OriginalsPlace;
 use redrive_replay::kafka::topic::originals_problem;
 use redrive_replay::originals::OriginalsState;
@@ -302,9 +303,18 @@ impl DeadLetterTopics for Kafka {
         &'a self,
         topic: &'a str,
         records: &'a [LoggedMessage],
-        by: &'a str,
+        by: &'a KeptFor,
+        undone_replay: Option<&'a str>,
     ) -> BoxFuture<'a, Result<Vec<ReopenOutcome>, BrokerError>> {
-        Box::pin(async move { Ok(self.dead_letter_topic(topic).reopen(records, by).await?) })
+        Box::pin(async move { Ok(self.dead_letter_topic(topic).reopen(records, by, undone_replay).await?) })
+    }
+
+    fn logged_replay<'a>(
+        &'a self,
+        topic: &'a str,
+        replay: &'a str,
+    ) -> BoxFuture<'a, Result<Option<KeptFor>, BrokerError>> {
+        Box::pin(async move { Ok(self.dead_letter_topic(topic).logged_replay(replay).await?) })
     }
 
     fn logged_events<'a>(

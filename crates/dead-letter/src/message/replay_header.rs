@@ -37,6 +37,8 @@ pub const KEPT_FOR: &str = "x-redrive-kept-for";
 pub const SUPERSEDED: &str = "x-redrive-superseded";
 /// The users who have requested and approved its undo or restore. A replay removes this header.
 pub const RESTORED_BY: &str = "x-redrive-restored-by";
+/// The justification of its restore, if the user has given one. A replay removes this header.
+pub const RESTORED_FOR: &str = "x-redrive-restored-for";
 /// When an undo or a restore has brought it back, in milliseconds since 1970, as a string. A replay removes this header.
 pub const RESTORED_AT: &str = "x-redrive-restored-at";
 /// The fingerprint of the exported message from which it was restored. A replay removes this header.

@@ -121,9 +121,9 @@ pub struct UndoSource {
 }
 
 impl UndoSource {
-    /// The name of the discard, if a `DlqReplay` in this namespace can undo it. Earlier versions have kept some originals
+    /// The name of the discard, if an undo in this namespace finds the copy. Earlier versions have kept some originals
     /// in one of the pipeline's `listed` queues of dead letters.
-    pub fn pipeline_replay(&self, namespace: &str, listed: &[&str]) -> Option<&str> {
+    pub fn replay_in(&self, namespace: &str, listed: &[&str]) -> Option<&str> {
         let is_kept = match &self.place {
             CopyPlace::Originals(queue) => !listed.contains(&queue.as_str()),
             place => *place == CopyPlace::Settled,

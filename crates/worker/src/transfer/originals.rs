@@ -83,15 +83,15 @@ impl OriginalsKeeper {
         let connection = &mut *self.connection.lock().await;
         // A connection can break while a replay pauses, so the first failure only replaces it.
         let was_connected = connection.writer.is_some();
-        let mut result = self.store(connection, &mut copies).await;
-        if result.is_err() && was_connected && connection.writer.is_none() {
+        let mut obstacle = self.store(connection, &mut copies).await;
+        if obstacle.is_some() && was_connected && connection.writer.is_none() {
             connection.checked = None;
-            result = self.store(connection, &mut copies).await;
+            obstacle = self.store(connection, &mut copies).await;
         }
         let may_skip = self.operation == KeptOperation::Replay
             && self.transfer.exits().is_some_and(|exits| !exits.current().may_lose_messages());
         let report = &mut *self.report.lock();
-        report.obstacle = result.err();
+        report.obstacle = obstacle;
         if let Some(why) = report.obstacle.take_if(|_| may_skip) {
             report.skipped += copies.iter_mut().filter_map(Option::take).count() as u64;
             report.skip_reason = Some(why);
@@ -99,14 +99,10 @@ impl OriginalsKeeper {
         copies
     }
 
-    /// Takes the stored copies out of `copies`. An error has the reason why some remain.
-    async fn store(
-        &self,
-        connection: &mut KeeperConnection,
-        copies: &mut [UnkeptCopy],
-    ) -> Result<(), String> {
+    /// Takes the stored copies out of `copies`. Returns the reason why some remain, with its remedy.
+    async fn store(&self, connection: &mut KeeperConnection, copies: &mut [UnkeptCopy]) -> Option<String> {
         if copies.iter().all(Option::is_none) {
-            return Ok(());
+            return None;
         }
         self.check_if_due(connection).await;
         let (count, obstacle) = self.find_room(&connection.state, copies);
@@ -121,9 +117,9 @@ impl OriginalsKeeper {
                 connection.checked = Some(Instant::now());
                 connection.writer = None;
             }
-            return Err(why);
+            return Some(why);
         }
-        obstacle.map_or(Ok(()), Err)
+        obstacle
     }
 
     async fn check_if_due(&self, connection: &mut KeeperConnection) {

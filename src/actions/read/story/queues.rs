@@ -201,11 +201,7 @@ impl StorySearch<'_> {
                 Some(replay) => {
                     collector.evidence.add_logged_move(&event.id, event.time, replay, &event.kept_for)
                 }
-                None => collector.evidence.add_restore(
-                    &event.id,
-                    event.time,
-                    event.kept_for.requested_by.unwrap_or_default(),
-                ),
+                None => collector.evidence.add_restore(&event.id, event.time, &event.kept_for),
             }),
             Err(error) => {
                 collector.report.not_searched.push(format!("the moves and restores in the ledger ({error})"))

@@ -45,7 +45,7 @@ use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
-pub(crate) const NAMESPACE: &str = "redrive.cli";
+pub(crate) const NAMESPACE: &str = redrive_dead_letter::kept::DIRECT_NAMESPACE;
 
 /// The name of a replay in the headers of its messages, with or without a cluster.
 pub(crate) fn request_name(replay: &DlqReplay) -> String {

@@ -103,7 +103,7 @@ impl InspectArguments {
         };
         let fingerprint = [("--fingerprint", source.fingerprint.to_string())];
         let in_pipeline = chosen.pipeline.as_ref().and_then(|pipeline| {
-            source.pipeline_replay(pipeline.metadata.namespace.as_deref()?, &pipeline.dead_letter_queues())
+            source.replay_in(pipeline.metadata.namespace.as_deref()?, &pipeline.dead_letter_queues())
         });
         if let Some(replay) = in_pipeline {
             return Some(

@@ -148,6 +148,11 @@ impl ReplayArguments {
         (!self.direct.no_archive).then(|| named.unwrap_or_else(|| self.default_directory()))
     }
 
+    /// The queue of `--queue`, or of the broker's address.
+    pub(super) fn named_queue(&self) -> Option<String> {
+        self.direct.queue.clone().or_else(|| self.broker.queue())
+    }
+
     pub(super) fn is_direct(&self) -> bool {
         self.pipeline.is_none() && !self.batch_of.is_given()
     }
@@ -442,8 +447,7 @@ async fn explain_slow_stop<T>(stop: &CancellationToken) -> T {
 
 async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, CommandError> {
     let ReplayArguments { direct, broker: access, .. } = arguments;
-    let name = direct.queue.clone().or_else(|| access.queue());
-    let name = name.ok_or(ReplayFlagError::MissingQueue)?;
+    let name = arguments.named_queue().ok_or(ReplayFlagError::MissingQueue)?;
     let (broker, vhost, name) = access.find_queue(direct.vhost.as_deref(), &name).await?;
     let mut queue = ReadableQueue::without_pipeline(vhost, name);
     queue.reader.allows_unknown = direct.allow_unknown_settings;

@@ -1,5 +1,6 @@
 //! `redrive discard` and `redrive undo`: replays with a fixed target, and with only the flags that apply to it.
 
+use crate::cli::flags::queue_access::QueueArguments;
 use clap::{Arg, ArgGroup, value_parser};
 use jiff::Timestamp;
 use redrive_resources::{DlqReplay, DlqReplaySpec, ReplayFrom, UndoneReplay};
@@ -21,7 +22,8 @@ The command moves the kept originals of a replay or discard back to the dead-let
 second undo finds nothing to move. It creates a DlqReplay, which needs the pipeline's approvals, and has the exit codes
 of `redrive replay`.
 
-A replay without a cluster is undone from its archive on this machine, and needs --broker.
+A replay without a cluster is undone from its archive on this machine, and needs --broker. On Kafka, any other machine
+can undo it with --broker and --queue.
 
 An undo does not withdraw replayed messages: their consumers have already received them.";
 
@@ -68,6 +70,9 @@ fn restrict_for_undo(flag: Arg) -> Arg {
             .value_name("TEXT")
             .value_parser(value_parser!(String))
             .help("Reason for the undo, 5 characters or more. Default: the name of the undone replay"),
+        "queue" => {
+            flag.help("On Kafka: the dead-letter topic, if this machine has no audit file of the replay")
+        }
         _ => {
             let headings = [
                 "Edit",
@@ -97,8 +102,23 @@ pub(in crate::cli) fn undo(UndoArguments { mut replay }: UndoArguments) -> Comma
     }
     let name = replay.pipeline.clone().unwrap_or_default();
     replay.justification.get_or_insert_with(|| format!("undo of {name}"));
-    if let Some(files) = ReplayFiles::find(&name) {
-        return crate::cli::block_on(undo_from_archive(&replay, files)).unwrap_or_else(failed);
+    let files = ReplayFiles::find(&name);
+    let named_queue = replay.named_queue();
+    let queue = match (&files, &named_queue) {
+        (Some(files), _) => {
+            Some(QueueArguments::of_queue(&files.first_record.about.vhost, &files.first_record.about.queue))
+        }
+        (None, Some(queue)) => Some(QueueArguments::of_queue("", queue)),
+        (None, None) => None,
+    };
+    if let Some(queue) = queue {
+        return crate::cli::block_on(undo_without_cluster(&replay, name, files, queue))
+            .unwrap_or_else(failed);
+    }
+    if replay.broker.capabilities_for(None).has_ledger {
+        return refused(&format!(
+            "this machine has no audit file of {name:?}: add --queue with its dead-letter topic"
+        ));
     }
     if replay.broker.is_given() {
         return refused(&format!(
@@ -124,13 +144,17 @@ async fn to_undo(arguments: &mut ReplayArguments, name: String) -> Result<Option
     Ok(Some(manifest))
 }
 
-async fn undo_from_archive(
+async fn undo_without_cluster(
     arguments: &ReplayArguments,
-    files: ReplayFiles,
+    name: String,
+    files: Option<ReplayFiles>,
+    queue: QueueArguments,
 ) -> Result<CommandOutcome, CommandError> {
     let mut spec = manifest::manifest(arguments, "", Timestamp::now())?.spec;
     let undo = ArchiveUndo {
+        name,
         files,
+        queue,
         select: spec.select.take().unwrap_or_default(),
         search: arguments.select.to_search(),
         justification: std::mem::take(&mut spec.justification),

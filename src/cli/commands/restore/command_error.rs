@@ -2,7 +2,7 @@
 
 use super::unfinished::UnfinishedArchiveError;
 use crate::actions::input_file::InputFileError;
-use crate::actions::restore::RestoreError;
+use crate::actions::restore::{RestoreError, UndoFilesError};
 use crate::cli::flags::queue_access::ExplainedScanError;
 use crate::cli::render::escape::clean;
 
@@ -25,6 +25,8 @@ pub(in crate::cli) enum RestoreCommandError {
     UnfinishedArchive(#[source] UnfinishedArchiveError),
     #[error("{}\n{UNTOUCHED}", clean(&.0.to_string()))]
     CheckFile(#[source] Box<RestoreError>),
+    #[error("{}\n{UNTOUCHED}", clean(&.0.to_string()))]
+    FindOriginals(#[source] Box<UndoFilesError>),
     #[error(transparent)]
     Broker(ExplainedScanError),
     #[error("{}", clean(&.0.to_string()))]

@@ -1,4 +1,4 @@
-//! Undoes a replay or discard without a cluster: restores its archives, or the selected messages in them.
+//! Undoes a replay or discard without a cluster: restores its originals, or the selected ones.
 
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, stdin, stdout};
@@ -11,12 +11,11 @@ use redrive_replay::settings::RunFence;
 use redrive_replay::settings::setting_names::SettingNames;
 use redrive_resources::Selection;
 use redrive_topology::formatting::counted;
-use redrive_worker::audit::AuditedResult;
 
 use super::unfinished::UnfinishedArchiveArguments;
 use super::{RestoreCommandError, RestoreRequest, choose_queue, restore_file, to_messages};
 use crate::actions::replay::direct_replay::earlier_files::ReplayFiles;
-use crate::actions::restore::{ExportFile, ExportMessages};
+use crate::actions::restore::{ExportFile, ExportMessages, UndoFiles};
 use crate::cli::CommandError;
 use crate::cli::cluster::Cluster;
 use crate::cli::confirm::ask;
@@ -28,7 +27,10 @@ use crate::cli::render::escape::clean;
 use crate::cli::{print, print_problem};
 
 pub(in crate::cli) struct ArchiveUndo<'a> {
-    pub(in crate::cli) files: ReplayFiles,
+    pub(in crate::cli) name: String,
+    /// The files that this machine has of the replay.
+    pub(in crate::cli) files: Option<ReplayFiles>,
+    pub(in crate::cli) queue: QueueArguments,
     pub(in crate::cli) select: Selection,
     pub(in crate::cli) search: Option<TextSearch>,
     pub(in crate::cli) justification: String,
@@ -43,37 +45,26 @@ pub(in crate::cli) struct ArchiveUndo<'a> {
 type SelectedArchive = (ExportMessages, Option<BTreeSet<u64>>);
 
 impl ArchiveUndo<'_> {
-    pub(in crate::cli) async fn run(self) -> Result<CommandOutcome, CommandError> {
-        let name = self.files.name();
-        let first = &self.files.first_record;
-        if first.outcome == AuditedResult::Restored {
-            return Ok(refuse(&format!(
-                "{name} is a restore, whose messages are in the queue: replay or discard them there"
-            )));
+    pub(in crate::cli) async fn run(mut self) -> Result<CommandOutcome, CommandError> {
+        let chosen = choose_queue(&self.queue, self.broker, self.cluster).await?;
+        let local = self.files.take();
+        let name = &self.name;
+        let files = match UndoFiles::find(name, local, &chosen.queue, &chosen.broker, &chosen.stop).await {
+            Ok(files) => files,
+            Err(error) if error.is_refusal() => return Ok(refuse(&error.to_string())),
+            Err(error) => return Err(RestoreCommandError::FindOriginals(Box::new(error)).into()),
+        };
+        if files.paths.is_empty() {
+            print(&format!("Nothing is left to undo of {}.\n", clean(name)));
+            return Ok(CommandOutcome::Success);
         }
-        if self.files.archives.is_empty() {
-            return Ok(refuse(&format!(
-                "{name} has no archive next to its audit file: it has expired, or --archive has named another file, which redrive restore takes"
-            )));
-        }
-        let chosen = choose_queue(
-            &QueueArguments::of_queue(&first.about.vhost, &first.about.queue),
-            self.broker,
-            self.cluster,
-        )
-        .await?;
-        let own_id = chosen.broker.client().id().await.ok().flatten();
-        if first.about.broker_id.as_ref().zip(own_id.as_ref()).is_some_and(|(recorded, own)| recorded != own)
-        {
-            return Ok(refuse(&format!("{name} has run on another broker: correct --broker")));
-        }
-        let (archives, count) = self.select_messages(&chosen)?;
+        let (archives, count) = self.select_messages(&files, &chosen)?;
         let words = chosen.capabilities().words;
         let selected = counted(count, words.message);
         if count == 0 {
             return Ok(refuse(&format!("no {} of {name} matches the selection", words.message)));
         }
-        print_plan(&selected, first.outcome, &chosen);
+        print_plan(&selected, files.was_delivered, &chosen);
         if self.is_dry_run {
             return Ok(CommandOutcome::Success);
         }
@@ -86,12 +77,8 @@ impl ArchiveUndo<'_> {
                 return Err(RestoreCommandError::NotConfirmed.into());
             }
         }
-        let request = RestoreRequest {
-            broker: self.broker,
-            accepted: self.accepted,
-            allows_duplicates: false,
-            justification: self.justification.clone(),
-        };
+        let request =
+            RestoreRequest { broker: self.broker, accepted: self.accepted, allows_duplicates: false };
         for (messages, undeleted_lines) in archives {
             restore_file(messages, BTreeSet::new(), undeleted_lines.as_ref(), &chosen, &request).await?;
         }
@@ -99,7 +86,11 @@ impl ArchiveUndo<'_> {
     }
 
     /// The archives that have selected messages, and the number of those.
-    fn select_messages(&self, chosen: &ChosenQueue) -> Result<(Vec<SelectedArchive>, u64), CommandError> {
+    fn select_messages(
+        &self,
+        files: &UndoFiles,
+        chosen: &ChosenQueue,
+    ) -> Result<(Vec<SelectedArchive>, u64), CommandError> {
         let queue = &chosen.queue;
         let mut problems = Vec::new();
         let criteria =
@@ -119,7 +110,7 @@ impl ArchiveUndo<'_> {
             is_match
         };
         let mut archives = Vec::new();
-        for path in &self.files.archives {
+        for path in &files.paths {
             let mut file = ExportFile::open(path)
                 .map_err(|source| RestoreCommandError::OpenFile { input: path.clone(), source })?;
             let undeleted_lines = UnfinishedArchiveArguments::default()
@@ -127,6 +118,8 @@ impl ArchiveUndo<'_> {
                 .map_err(RestoreCommandError::UnfinishedArchive)?;
             let mut messages = ExportMessages {
                 skipped_lines: undeleted_lines.clone().unwrap_or_default(),
+                justification: self.justification.clone(),
+                undone_replay: Some(self.name.clone()),
                 ..to_messages(file, path, chosen)
             };
             if messages
@@ -141,12 +134,12 @@ impl ArchiveUndo<'_> {
     }
 }
 
-fn print_plan(selected: &str, undone: AuditedResult, chosen: &ChosenQueue) {
+fn print_plan(selected: &str, was_delivered: bool, chosen: &ChosenQueue) {
     print(&format!(
         "The undo restores up to {selected} to {}. It skips those that are there, or that this machine has brought back before.\n",
         clean(&chosen.queue.name)
     ));
-    if undone == AuditedResult::Replayed {
+    if was_delivered {
         eprintln!(
             "warning: consumers have already received them, and a replay of the restored ones delivers them a second time"
         );

@@ -36,7 +36,8 @@ pub(super) async fn rows(console: &Console) -> Vec<HistoryRow> {
 fn to_row(files: &ReplayFiles, count: usize, console: &Console) -> HistoryRow {
     let record = &files.first_record;
     let about = &record.about;
-    let is_undoable = !files.archives.is_empty() && console.own_replays().is_ok();
+    let is_logged = console.capabilities().has_ledger && record.outcome != AuditedResult::Restored;
+    let is_undoable = (is_logged || !files.archives.is_empty()) && console.own_replays().is_ok();
     HistoryRow {
         namespace: about.vhost.clone(),
         name: files.name().to_owned(),

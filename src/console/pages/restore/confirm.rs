@@ -80,10 +80,10 @@ impl RestorePage {
             } }
             @if self.is_repeated {
                 p.notice.plain { b { "This file was already restored to this " (words.queue) ", at least in part." } " The restore skips the " (words.messages) " that it has brought back before." }
-            } @else if self.queue.source.capabilities().has_ledger {
+            } @else if self.queue.source.capabilities().has_ledger && self.restore.request.undone_replay.is_none() {
                 p.notice.plain { "A " (words.message) " that the " (words.queue) " still has is reopened in the ledger, even if it was replayed. Any other is appended." }
             } @else {
-                p.notice.plain { "A restore does not compare the file with the " (words.queue) ". A " (words.message) " that is still there, or was replayed, is duplicated." }
+                p.notice.plain { "The restore skips the " (words.messages) " that the " (words.queue) " has, or that have come back before." }
             }
             @if has_recovery && self.filter.from.is_empty() {
                 p.notice.warn { "Recovery can replay these " (words.messages) " automatically. To prevent that, restore them on the page of the parking lot." }
@@ -146,14 +146,18 @@ pub(in crate::console) async fn show(
         RestorePhase::Ended(Err(error)) => html! { p.notice.bad { (capitalized(&error.describe())) } },
     };
     let back = page.filter.cleared().address(&queue.path);
+    let request = &restore.request;
+    let title =
+        request.undone_replay.as_ref().map_or_else(|| TITLE.to_owned(), |name| format!("Undo {name}"));
     let content = html! {
         div #restore .stack data-live {
-            div.title { h1 { (TITLE) } (phase_badge(&state.phase)) }
+            div.title { h1 { (title) } (phase_badge(&state.phase)) }
             section.card {
                 (facts([
                     ("File", Some(html! { b { (counted(restore.messages, words.message)) } small { "SHA-256 " (restore.sha256) } })),
-                    ("Failed in", Some(origins(restore))),
+                    ("Failed in", request.undone_replay.is_none().then(|| origins(restore))),
                     ("To", Some(html! { "the end of " (restore.queue) })),
+                    ("Why", (!request.justification.is_empty()).then(|| html! { (request.justification) })),
                     ("Requested by", restore.requester.as_ref().map(|user| html! { (user.name) })),
                     ("Approved by", state.approver.as_ref().map(|name| html! { (name) })),
                 ]))
@@ -176,7 +180,7 @@ pub(in crate::console) async fn show(
         RestorePhase::Withdrawn | RestorePhase::Ended(_) => PageRefresh::Never,
     };
     let parents = &[(&*queue.name, &*back)];
-    Ok(PageLayout { title: TITLE, parents, refresh }.render(&content))
+    Ok(PageLayout { title: &title, parents, refresh }.render(&content))
 }
 
 pub(in crate::console) async fn start(

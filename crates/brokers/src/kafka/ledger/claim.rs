@@ -5,6 +5,7 @@
 //! repeated at most one window.
 
 use super::entry::{EntryDetails, LedgerMove};
+use redrive_dead_letter::kept::KeptFor;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -253,7 +254,7 @@ impl LedgerClaim {
         by: &LedgerMove,
     ) -> Result<(), LedgerError> {
         if self.topic.undone_replay.is_some() {
-            return self.reopen(records, &by.kept_for.describe_users().unwrap_or_default()).await.map(drop);
+            return self.reopen(records, &by.kept_for).await.map(drop);
         }
         records.sort_unstable();
         if let Some(file) = &self.file {
@@ -281,7 +282,7 @@ impl LedgerClaim {
     pub(super) async fn reopen(
         &self,
         mut records: Vec<RecordIdentity>,
-        by: &str,
+        by: &KeptFor,
     ) -> Result<Vec<RecordIdentity>, LedgerError> {
         let mut shared = self.topic.shared.lock().await;
         if self.ledger_id.is_none() {
@@ -291,7 +292,12 @@ impl LedgerClaim {
         let now = Timestamp::now();
         for (number, ranges) in (0..).zip(SettledRanges::default().extended(records.clone())) {
             let time = now + SignedDuration::from_nanos(number);
-            let reopening = Reopening { time, by: by.to_owned(), records: ranges };
+            let reopening = Reopening {
+                time,
+                by: by.describe_users().unwrap_or_default(),
+                justification: by.justification.clone(),
+                records: ranges,
+            };
             let name = reopening.name();
             let event = LedgerEvent::Reopened(reopening);
             if self.ledger_id.is_some() {

@@ -86,6 +86,8 @@ pub(super) struct Reopening {
     /// Unique among the entries of a topic, so it also identifies this one.
     pub(super) time: Timestamp,
     pub(super) by: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) justification: String,
     pub(super) records: SettledRanges,
 }
 
@@ -210,6 +212,7 @@ mod tests {
             ),
             (
                 LedgerEvent::Reopened(Reopening {
+                    justification: String::new(),
                     time: Timestamp::UNIX_EPOCH,
                     by: "ann".to_owned(),
                     records: settle([7]).remove(0),

@@ -1,5 +1,6 @@
 //! Which replay has settled which records. Pure.
 
+use redrive_dead_letter::kept::is_part_of;
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
@@ -41,8 +42,21 @@ impl LedgerMoves {
 
     /// The records that an undo of this replay would reopen.
     pub(super) fn hidden_by(&self, replay: &str) -> SettledRecords {
-        let own = self.0.values().filter(|moved| moved.by.replay == replay);
-        own.fold(SettledRecords::default(), |all, moved| all.with(&moved.hidden))
+        self.of_replay(replay).fold(SettledRecords::default(), |all, moved| all.with(&moved.hidden))
+    }
+
+    /// The records that other replays hide. An undo of this replay must leave them.
+    pub(super) fn hidden_by_others(&self, replay: &str) -> SettledRecords {
+        let others = self.0.values().filter(|moved| !is_part_of(&moved.by.replay, replay));
+        others.fold(SettledRecords::default(), |all, moved| all.with(&moved.hidden))
+    }
+
+    pub(super) fn find(&self, replay: &str) -> Option<&LedgerMove> {
+        self.of_replay(replay).next().map(|moved| &moved.by)
+    }
+
+    fn of_replay(&self, replay: &str) -> impl Iterator<Item = &MovedRecords> {
+        self.0.values().filter(move |moved| is_part_of(&moved.by.replay, replay))
     }
 
     /// The moves that have settled a record, including those that were undone.
@@ -107,6 +121,7 @@ mod tests {
         moves.reopen(&ranges(3..5)).unwrap();
         moves.add(&by("shop/second", 2), &ranges(4..6)).unwrap();
         assert_eq!(["shop/first", "shop/second"].map(|replay| moves.hidden_by(replay).count()), [3, 2]);
+        assert_eq!(moves.hidden_by_others("shop/first").count(), 2);
         assert_eq!([0, 4, 9].map(|offset| moves.of_record(position(offset)).count()), [1, 2, 0]);
     }
 

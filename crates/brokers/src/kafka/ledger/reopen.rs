@@ -12,7 +12,7 @@ use super::claim::LedgerClaim;
 use super::dead_letters::{DeadLetterTopic, identify};
 use super::error::LedgerError;
 use super::offset_set::OffsetSet;
-use super::settled::RecordIdentity;
+use super::settled::{RecordIdentity, SettledRecords};
 use super::snapshot::TopicSnapshot;
 use crate::interface::{BrokerError, LoggedEvent, LoggedMessage, ReopenOutcome};
 
@@ -24,7 +24,8 @@ impl DeadLetterTopic {
     pub async fn reopen(
         self: &Arc<Self>,
         wanted: &[LoggedMessage],
-        by: &str,
+        by: &KeptFor,
+        undone_replay: Option<&str>,
     ) -> Result<Vec<ReopenOutcome>, LedgerError> {
         let snapshot = match self.snapshot().await {
             Err(LedgerError::Broker(BrokerError::Forbidden { .. })) => None,
@@ -38,11 +39,22 @@ impl DeadLetterTopic {
         };
         let records = Vec::from_iter(wanted.iter().map(find));
         let is_settled = |record: &RecordIdentity| snapshot.settled.contains(record.position);
-        let settled = records.iter().flatten().copied().filter(is_settled).collect();
+        let moved_again = match undone_replay {
+            Some(replay) => self.shared.lock().await.contents.moves.hidden_by_others(replay),
+            None => SettledRecords::default(),
+        };
+        let is_moved_again = |record: &RecordIdentity| moved_again.has_position(record.position);
+        let settled = records
+            .iter()
+            .flatten()
+            .copied()
+            .filter(|record| is_settled(record) && !is_moved_again(record))
+            .collect();
         let reopened = self.reopen_settled(&snapshot, settled, by).await?;
         let to_outcome = |record: Option<RecordIdentity>| match record {
             Some(record) if reopened.contains(record.position) => ReopenOutcome::Reopened,
             Some(record) if !is_settled(&record) => ReopenOutcome::AlreadyOpen,
+            Some(record) if is_moved_again(&record) => ReopenOutcome::MovedAgain,
             _ => ReopenOutcome::NeedsCopy,
         };
         Ok(records.into_iter().map(to_outcome).collect())
@@ -53,7 +65,7 @@ impl DeadLetterTopic {
         self: &Arc<Self>,
         snapshot: &TopicSnapshot,
         records: Vec<RecordIdentity>,
-        by: &str,
+        by: &KeptFor,
     ) -> Result<OffsetSet, LedgerError> {
         let mut offsets = OffsetSet::default();
         if records.is_empty() || snapshot.ledger.refusal().is_some() {
@@ -68,6 +80,11 @@ impl DeadLetterTopic {
         }
         reopened?.into_iter().for_each(|record| offsets.insert(record.position));
         Ok(offsets)
+    }
+
+    pub async fn logged_replay(&self, replay: &str) -> Result<Option<KeptFor>, LedgerError> {
+        self.snapshot().await?;
+        Ok(self.shared.lock().await.contents.moves.find(replay).map(|by| by.kept_for.clone()))
     }
 
     /// When and by whom the records with these ids were settled and reopened.
@@ -95,7 +112,7 @@ impl DeadLetterTopic {
                     operation: KeptOperation::Undo,
                     requested_by,
                     approved_by: None,
-                    justification: String::new(),
+                    justification: reopening.justification.clone(),
                 };
                 found.push(LoggedEvent { id: id.clone(), time: reopening.time, replay: None, kept_for });
             }

@@ -63,6 +63,7 @@ pub struct CopyTrail {
     pub(super) replayed: Option<HeaderMove>,
     pub(super) set_aside: Option<HeaderMove>,
     pub(super) restored_by: Option<Box<str>>,
+    pub(super) restored_for: Option<Box<str>>,
     pub(super) restored_at: Option<u64>,
     /// Set only for a copy among the originals.
     pub(super) kept_for: Option<Box<KeptFor>>,
@@ -120,6 +121,7 @@ impl CopyTrail {
             replayed: read_move(header::AT, header::REQUEST),
             set_aside: read_move(header::SET_ASIDE_AT, header::SET_ASIDE_BY),
             restored_by: text(header::RESTORED_BY).map(Into::into),
+            restored_for: text(header::RESTORED_FOR).map(Into::into),
             restored_at: properties.header(header::RESTORED_AT).and_then(read_integer),
             kept_for: None,
         }
@@ -132,7 +134,8 @@ impl CopyTrail {
 
     pub fn bytes(&self) -> usize {
         let names = [&self.replayed, &self.set_aside].into_iter().flatten().map(|one| &one.replay);
-        size_of::<Self>() + names.chain(&self.restored_by).map(|text| text.len()).sum::<usize>()
+        size_of::<Self>()
+            + names.chain(&self.restored_by).chain(&self.restored_for).map(|text| text.len()).sum::<usize>()
     }
 }
 

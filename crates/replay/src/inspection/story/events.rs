@@ -233,10 +233,6 @@ impl MessageEvidence<'_> {
 
     /// The restores that only a ledger or a message's headers show.
     fn add_restores(&self, events: &mut Vec<OrderedEvent>) {
-        let by = |user: Option<&str>| StoryActor {
-            requested_by: user.map(str::to_owned),
-            ..StoryActor::default()
-        };
         let restores = |events: &[OrderedEvent]| {
             Vec::from_iter(
                 events.iter().filter(|one| one.event.kind == StoryEventKind::Restored).map(|one| one.order),
@@ -249,12 +245,16 @@ impl MessageEvidence<'_> {
             for restore in self.restores_of(copy) {
                 let time = to_epoch_millis(restore.time);
                 if recorded.iter().all(|other| other.abs_diff(time) > SAME_RESTORE_MILLIS) {
-                    events.push(OrderedEvent::new(StoryEventKind::Restored, time, by(Some(&restore.by))));
+                    events.push(OrderedEvent::new(StoryEventKind::Restored, time, restore.actor.clone()));
                 }
             }
         }
         for copy in &self.copies {
-            let actor = by(copy.trail.restored_by.as_deref());
+            let actor = StoryActor {
+                requested_by: copy.trail.restored_by.as_deref().map(str::to_owned),
+                justification: copy.trail.restored_for.as_deref().map(str::to_owned),
+                ..StoryActor::default()
+            };
             match copy.trail.restored_at {
                 // An audit record is written after the header.
                 Some(time) if restores(events).iter().all(|other| *other < time) => {

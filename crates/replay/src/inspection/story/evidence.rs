@@ -159,10 +159,11 @@ impl StoryEvidence {
         self.add_move(recorded, false);
     }
 
-    pub fn add_restore(&mut self, id: &str, time: Timestamp, by: String) {
+    pub fn add_restore(&mut self, id: &str, time: Timestamp, kept_for: &KeptFor) {
+        let actor = StoryActor::of(None, kept_for);
         let fingerprint =
             self.logged_copies().find(|copy| copy.id.as_deref() == Some(id)).map(|copy| copy.fingerprint);
-        self.restores.extend(fingerprint.map(|fingerprint| RecordedRestore { fingerprint, time, by }));
+        self.restores.extend(fingerprint.map(|fingerprint| RecordedRestore { fingerprint, time, actor }));
     }
 
     pub fn add_newer_record(&mut self, id: String, newer: NewerRecord) {

@@ -47,5 +47,5 @@ pub(super) struct KnownReplay {
 pub(super) struct RecordedRestore {
     pub(super) fingerprint: Fingerprint,
     pub(super) time: Timestamp,
-    pub(super) by: String,
+    pub(super) actor: StoryActor,
 }

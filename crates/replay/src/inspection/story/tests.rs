@@ -1,6 +1,7 @@
 use redrive_dead_letter::capabilities::Capabilities;
 use redrive_dead_letter::failure::FailureContext;
 use redrive_dead_letter::kafka::record::{Record, RecordHeader};
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
 use redrive_dead_letter::message::broker::SOURCE_ID;
 use redrive_dead_letter::message::{HeaderValue, Message};
 use redrive_dead_letter::pipeline_queues::PipelineQueues;
@@ -220,11 +221,17 @@ fn discard_is_not_the_last_state_of_a_record_that_was_reopened_and_settled_again
     add(&mut evidence, &record(0, 0), CopyPlace::Settled, true);
     evidence.add_move(moved(&record(0, 0), Discarded, "r1", 5), false);
     assert_eq!(evidence.logged_ids(), ["0:0"]);
-    evidence.add_restore("0:0", at(9), "bob".to_owned());
+    let restore = KeptFor {
+        operation: KeptOperation::Undo,
+        requested_by: Some("bob".to_owned()),
+        approved_by: None,
+        justification: "a mistake".to_owned(),
+    };
+    evidence.add_restore("0:0", at(9), &restore);
 
     let (story, lines) = only_story(evidence);
 
-    assert_eq!(lines[1..3], ["Discarded by ann", "Restored by bob"]);
+    assert_eq!(lines[1..3], ["Discarded by ann", "Restored by bob: a mistake"]);
     assert_eq!(story.state, StoryState::Removed);
 }
 

@@ -11,13 +11,31 @@ use redrive_topology::validate::MAX_TTL;
 use redrive_topology::validate::Problem;
 
 use super::places;
-use crate::{DlqReplaySpec, ReplayOperation, RetryPipelineSpec};
+use crate::{DlqReplaySpec, Duration, ReplayOperation, RetryPipelineSpec};
 
 /// The field of a replay to which a problem with the pipeline's settings for originals is attributed.
 pub(in crate::dlq_replay) const KEEP_ORIGINALS_FIELD: &str = "pipelineRef";
 
-const NO_ORIGINALS: &str = "the work queue's name is too long for a queue of originals: name one in \
-    replayPolicy.originalsQueue, or set replayPolicy.keepOriginals to false";
+/// Why a pipeline's settings give a run no place for its originals.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::dlq_replay) enum OriginalsSettingError {
+    #[error(
+        "the work queue's name is too long for a queue of originals: name one in replayPolicy.originalsQueue, or set replayPolicy.keepOriginals to false"
+    )]
+    NoQueue,
+    #[error(
+        "{0:?} can't keep the originals, because the replay or its pipeline reads it: name another queue in replayPolicy.originalsQueue"
+    )]
+    QueueIsRead(String),
+    #[error("replayPolicy.originalsRetention is {0}: write 1s to 3650d")]
+    Retention(Duration),
+}
+
+impl From<OriginalsSettingError> for Problem {
+    fn from(error: OriginalsSettingError) -> Self {
+        Self { field: KEEP_ORIGINALS_FIELD.to_owned(), message: error.to_string() }
+    }
+}
 
 impl DlqReplaySpec {
     pub(super) fn kept_for(&self) -> KeptFor {
@@ -43,12 +61,11 @@ impl RetryPipelineSpec {
         run: &mut RunSettings,
         checked: &Pipeline,
     ) -> Result<(), Problem> {
-        let problem = |message: String| Problem { field: KEEP_ORIGINALS_FIELD.to_owned(), message };
         let policy = self.replay_policy.clone().unwrap_or_default();
         let has_ledger = self.broker.capabilities().has_ledger;
         let needs_copies = match run.kept_for.operation {
             KeptOperation::SetAside => false,
-            KeptOperation::Undo => return self.read_originals(run).map_err(problem),
+            KeptOperation::Undo => return Ok(self.read_originals(run)?),
             KeptOperation::Edit => !has_ledger || policy.originals_queue.is_some(),
             // The dead-letter topic keeps them. A further copy is made only on request.
             _ if has_ledger => policy.keep_originals == Some(true) && policy.originals_queue.is_some(),
@@ -61,14 +78,14 @@ impl RetryPipelineSpec {
             // Copies must not block a replay that has worked without them.
             let is_needed =
                 run.kept_for.operation != KeptOperation::Replay || policy.keep_originals.is_some();
-            return if is_needed { Err(problem(NO_ORIGINALS.to_owned())) } else { Ok(()) };
+            return if is_needed { Err(OriginalsSettingError::NoQueue.into()) } else { Ok(()) };
         };
-        places::check_originals_queue(&queue, &run.from, checked).map_err(problem)?;
+        if places::is_read_by_replays(&queue, &run.from, checked) {
+            return Err(OriginalsSettingError::QueueIsRead(queue).into());
+        }
         let retention = policy.originals_retention();
         if !(1_000..=MAX_TTL).contains(&retention.as_millis()) {
-            return Err(problem(format!(
-                "replayPolicy.originalsRetention is {retention}: write 1s to 3650d"
-            )));
+            return Err(OriginalsSettingError::Retention(retention).into());
         }
         let has_limits = matches!(self.broker.capabilities().kind, BrokerKind::RabbitMq | BrokerKind::Nats);
         run.originals = Some(OriginalsPlace {
@@ -80,7 +97,7 @@ impl RetryPipelineSpec {
     }
 
     /// Turns a run that would move dead letters to their own queue into the undo of `run.undone_replay`.
-    fn read_originals(&self, run: &mut RunSettings) -> Result<(), String> {
+    fn read_originals(&self, run: &mut RunSettings) -> Result<(), OriginalsSettingError> {
         // The undone replay has already decided which messages are this pipeline's.
         run.criteria.queues.work_queue = None;
         run.external_dlq = None;
@@ -90,7 +107,7 @@ impl RetryPipelineSpec {
             run.target = ReplayTarget::Discard;
             return Ok(());
         }
-        run.from = self.originals_queue().ok_or(NO_ORIGINALS)?;
+        run.from = self.originals_queue().ok_or(OriginalsSettingError::NoQueue)?;
         run.criteria
             .headers
             .extend(run.undone_replay.clone().map(|replay| (SET_ASIDE_BY.to_owned(), replay)));

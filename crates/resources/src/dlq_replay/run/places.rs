@@ -257,16 +257,11 @@ fn parking_lot(field: &str, pipeline: &Pipeline, problems: &mut Vec<Problem>) ->
     None
 }
 
-/// In a queue of the pipeline other than its parking lot, consumers or recovery would take the originals.
-pub(super) fn check_originals_queue(queue: &str, from: &str, pipeline: &Pipeline) -> Result<(), String> {
+/// Whether this run or its pipeline would take the messages of `queue` for dead letters.
+pub(super) fn is_read_by_replays(queue: &str, from: &str, pipeline: &Pipeline) -> bool {
     let is_exempt = queue == pipeline.names().parking_lot() || names::is_originals_queue(queue);
     let mut own = pipeline.claimed_queues().chain(failure_queues(pipeline));
-    if queue == from || !is_exempt && own.any(|own| own == queue) {
-        return Err(format!(
-            "{queue:?} can't keep the originals, because the replay or its pipeline reads it: name another queue in replayPolicy.originalsQueue"
-        ));
-    }
-    Ok(())
+    queue == from || !is_exempt && own.any(|own| own == queue)
 }
 
 /// The exchanges that a replay to the origin may publish to: the work queue's own, and those bound to it.

@@ -13,6 +13,7 @@ use redrive_dead_letter::cause::CauseVariant;
 use redrive_dead_letter::framework::{FrameworkTable, is_body_copy};
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
+use redrive_dead_letter::secrets::mask_header;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -88,6 +89,9 @@ impl ExportedMessage {
                 headers.retain(|name, _| !is_omitted(name));
             }
         }
+        if !rules.with_bodies {
+            mask_error_texts(&mut message, frameworks);
+        }
         let body = std::mem::take(&mut message.body);
         Self {
             message,
@@ -104,6 +108,16 @@ impl ExportedMessage {
     /// Adds the fingerprint of the message as it was read. The caller of [`Self::of_variant`] may have edited the message.
     pub fn with_fingerprint(self, fingerprint: Fingerprint) -> Self {
         Self { fingerprint: Some(fingerprint), ..self }
+    }
+}
+
+/// A line without a body can't be restored, so it needs no exact headers.
+fn mask_error_texts(message: &mut Message, frameworks: &FrameworkTable) {
+    remove_earlier_values(&mut message.origin, |name| frameworks.may_have_error_text(name));
+    for (name, value) in message.properties.headers.iter_mut().flatten() {
+        if frameworks.may_have_error_text(name) {
+            mask_header(value);
+        }
     }
 }
 

@@ -17,6 +17,25 @@ fn to_line(message: &Message) -> String {
     serde_json::to_string(&exported.with_fingerprint(Fingerprint::of(message))).expect("JSON")
 }
 
+#[rstest]
+#[case::can_be_restored(true)]
+#[case::without_its_body(false)]
+fn only_a_line_with_a_body_has_the_secrets_of_its_error(#[case] with_bodies: bool) {
+    let mut message = Message::default();
+    let headers = ["x-error-message", "x-error-stack"];
+    message.properties.headers =
+        Some(headers.map(|name| (name.to_owned(), "postgres://shop:Hunter2@db".into())).into());
+    let cause = Cause::read(&message, FailureContext::built_in(&PipelineQueues::default()));
+    let variant = CauseVariant::read(&message, &cause, FrameworkTable::BUILT_IN);
+    let rules = ExportRules { headers: Some(Vec::new()), with_bodies };
+
+    let exported = ExportedMessage::of_variant(message, &variant, &rules, FrameworkTable::BUILT_IN);
+
+    let line = serde_json::to_string(&exported).expect("JSON");
+    assert_eq!(line.matches("postgres://shop:").count(), 2);
+    assert_eq!(line.contains("Hunter2"), with_bodies);
+}
+
 fn read_line(line: &[u8]) -> Result<(Message, bool), read::ExportLineError> {
     ExportReader::new(1, false).read_line(line).map(|line| (line.message, line.has_types))
 }

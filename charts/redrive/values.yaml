@@ -124,9 +124,9 @@ rbac:
   # Whether the operator may list and watch pods, wherever it manages pipelines. A pipeline's `consumerSelector` needs that. The right also shows the environment variables of those pods.
   watchPods: false
 people:
-  # Whether the chart creates the roles for users: redrive-viewer, redrive-inspector, redrive-body-reader, redrive-restorer, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.
+  # Whether the chart creates the roles for users: redrive-pipeline-viewer, redrive-viewer, redrive-inspector, redrive-body-reader, redrive-restorer, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.
   create: true
-  # Whether the built-in role view includes redrive-viewer, and the built-in roles edit and admin also include redrive-requester and redrive-pipeline-editor. None of the three includes the verbs approve, guard, inspect and read-bodies.
+  # Whether the built-in role view includes redrive-pipeline-viewer, and the built-in roles edit and admin also include redrive-requester and redrive-pipeline-editor. None of the three includes the verbs approve, guard, inspect and read-bodies.
   aggregate: true
 
 ## Admission policies

@@ -1,6 +1,6 @@
 {{- /* Roles for users, to bind in each namespace with pipelines: see docs/guides/approve-replays.md. */}}
 {{- if .Values.people.create }}
-{{- $people := list "redrive-viewer" "redrive-inspector" "redrive-body-reader" "redrive-restorer" "redrive-requester" "redrive-approver" "redrive-pipeline-editor" "redrive-pipeline-guard" }}
+{{- $people := list "redrive-pipeline-viewer" "redrive-viewer" "redrive-inspector" "redrive-body-reader" "redrive-restorer" "redrive-requester" "redrive-approver" "redrive-pipeline-editor" "redrive-pipeline-guard" }}
 {{- /* A release without other cluster-wide objects has only Roles. Its installer may lack rights on ClusterRoles. */}}
 {{- $isClusterWide := or .Values.crds.enabled (has (toString .Values.admission.mode) (list "Deny" "Warn")) (empty .Values.watchNamespaces) }}
 {{- range splitList "\n---\n" (.Files.Get "files/admission/roles.yaml") }}

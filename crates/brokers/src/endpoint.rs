@@ -1,6 +1,5 @@
 //! The address and the credentials of any broker, and the one place that creates its client.
 
-use redrive_replay::plan::settings::RunSettings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

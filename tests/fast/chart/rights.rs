@@ -110,7 +110,7 @@ fn with_a_list_of_namespaces_only_users_have_cluster_roles() {
             .collect()
     };
     let roles = of_kind("ClusterRole");
-    assert!(roles.len() == 8 && !roles.contains(&"\"redrive-operator\"".to_owned()), "{roles:?}");
+    assert!(roles.len() == 9 && !roles.contains(&"\"redrive-operator\"".to_owned()), "{roles:?}");
     assert!(of_kind("ClusterRoleBinding").is_empty());
     assert!(roles.iter().all(|role| of_kind("Role").contains(role)), "bindings to the Roles are kept");
 }
@@ -135,6 +135,9 @@ fn aggregated_roles_grant_no_sensitive_rights() {
                 .any(|part| right.contains(part))
         };
         assert!(into.is_empty() || !rights.iter().any(counts), "{name}: {rights:?}");
+        let reads_requests =
+            |right: &String| right.contains("/dlqreplays/") || right.contains("/auditrecordsets/");
+        assert!(name != "redrive-pipeline-viewer" || !rights.iter().any(reads_requests), "{rights:?}");
         let writes_history = |right: &String| {
             (right.contains("/replayhistories/") || right.contains("/auditrecordsets/"))
                 && ![" get", " list", " watch"].iter().any(|verb| right.ends_with(verb))
@@ -142,7 +145,8 @@ fn aggregated_roles_grant_no_sensitive_rights() {
         assert!(into.is_empty() || !rights.iter().any(writes_history), "{name}: {rights:?}");
     }
     aggregated.sort();
-    let wanted = ["redrive-pipeline-editor to edit", "redrive-requester to edit", "redrive-viewer to view"];
+    let wanted =
+        ["redrive-pipeline-editor to edit", "redrive-pipeline-viewer to view", "redrive-requester to edit"];
     assert_eq!(aggregated, wanted);
     assert!(!Helm::Four.template(&["--set=people.aggregate=false"]).contains("aggregate-to"));
 }

@@ -318,6 +318,29 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
+  name: redrive-pipeline-viewer
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    - replayhistories
+    verbs:
+    - get
+    - list
+    - watch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
   name: redrive-replay-worker
   labels:
     app.kubernetes.io/instance: redrive
@@ -422,7 +445,6 @@ metadata:
     app.kubernetes.io/part-of: redrive
     app.kubernetes.io/version: 0.1.0
     helm.sh/chart: redrive-0.1.0
-    rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups:
     - redrive.dev

@@ -161,9 +161,11 @@ fn spans() -> Vec<Row> {
 fn others() -> Vec<Row> {
     const DEPTH: &str = "spec.guard.pauseAboveTargetDepth may be 5000 at most";
     const CONSUMERS: &str = "spec.guard.requireConsumers has to stay true";
+    const WAIT: &str = "spec.guard.waitForReturns can't be shortened";
     const SAMPLE: &str = "spec.guard.sample has to stay 50";
     let depth = |number: i64| at("guard.pauseAboveTargetDepth", json!(number));
     let consumers = |flag: bool| at("guard.requireConsumers", json!(flag));
+    let wait = |time: &str| at("guard.waitForReturns", json!(time));
     let sample = |number: i64| at("guard.sample", json!(number));
     owned(vec![
         ("a depth is added", json!({}), depth(5_000), None),
@@ -175,6 +177,9 @@ fn others() -> Vec<Row> {
         ("the same, said before", consumers(true), consumers(false), Some(CONSUMERS)),
         ("consumers are required by default", consumers(false), removed("guard.requireConsumers"), None),
         ("consumers are required", consumers(false), consumers(true), None),
+        ("no wait for results", json!({}), wait("0s"), Some(WAIT)),
+        ("a shorter wait by default", wait("1m"), removed("guard.waitForReturns"), Some(WAIT)),
+        ("a longer wait for results", wait("45s"), wait("1m"), None),
         ("a smaller sample", json!({}), sample(49), Some(SAMPLE)),
         ("a greater sample", json!({}), sample(51), Some(SAMPLE)),
         ("the sample that it is", json!({}), sample(50), None),

@@ -204,6 +204,17 @@ async fn suspend_resume_and_cancel_commands_update_the_spec() {
 }
 
 #[tokio::test]
+async fn replay_that_has_ended_accepts_no_approval() {
+    let place = Place::new("command-ended").await;
+    let Some((requester, approver, operator)) = people(&place).await else { return place.leave().await };
+    run(&requester, &["replay", "orders", "--name", "a", "-j", WHY]);
+    operator.edit_status("a", finished("Completed")).await.unwrap();
+    assert!(approver.approve("a").await.is_err());
+    assert_eq!(requester.edit("a", json!({})).await.unwrap()["spec"]["approval"], Value::Null);
+    place.leave().await;
+}
+
+#[tokio::test]
 async fn refused_request_prints_only_the_error_message() {
     let place = Place::new("command-refused").await;
     let Some((requester, ..)) = people(&place).await else { return place.leave().await };

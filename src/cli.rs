@@ -40,7 +40,7 @@ use redrive_brokers::interface::BrokerError;
 pub(crate) use self::commands::replay::text::plan_with_causes;
 use self::commands::{
     approve, audit, check, client, console, controller, crds, diff, export, import, inspect, probe,
-    reconcile, replay, replay_worker, restore, status, steer, version,
+    reconcile, reject, replay, replay_worker, restore, status, steer, version,
 };
 use self::flags::{broker_access, completion, delivery_limit, help, queue_access, suggestions};
 use self::outcome::CommandOutcome;
@@ -82,6 +82,8 @@ enum Command {
     Restore(Box<restore::RestoreArguments>),
     /// Approve another user's replay.
     Approve(approve::ApproveArguments),
+    /// Reject another user's request, with a reason.
+    Reject(reject::RejectArguments),
     /// Pause a replay.
     Suspend(steer::ReplayControlArguments),
     /// Resume a paused replay, or send its test messages now.
@@ -236,6 +238,7 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Restore(arguments) => restore::run(&arguments),
         Command::Replay(arguments) => replay::run(&arguments),
         Command::Approve(arguments) => approve::run(&arguments),
+        Command::Reject(arguments) => reject::run(&arguments),
         Command::Discard(arguments) => replay::short_forms::discard(*arguments),
         Command::Undo(arguments) => replay::short_forms::undo(*arguments),
         Command::Cancel(arguments) => steer::run(&arguments, ReplayAction::Cancel),

@@ -13,6 +13,7 @@ pub(super) mod import;
 pub(super) mod inspect;
 pub(super) mod probe;
 pub(super) mod reconcile;
+pub(super) mod reject;
 pub(super) mod replay;
 pub(super) mod replay_worker;
 pub(super) mod restore;

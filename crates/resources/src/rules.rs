@@ -463,6 +463,11 @@ pub(super) const ADAPTIVE_NEEDS_CONSUMERS: &str =
 
 /// Rules over the whole spec of a DlqReplay.
 pub(super) fn dlq_replay() -> Value {
+    replay_changes().into_iter().chain(replay_combinations()).collect()
+}
+
+/// What may change in a DlqReplay, and who may approve it.
+fn replay_changes() -> Vec<Value> {
     let unchanged: Vec<String> = REPLAY_IMMUTABLE
         .iter()
         .map(|field| {
@@ -472,56 +477,70 @@ pub(super) fn dlq_replay() -> Value {
         })
         .collect();
     let unchanged = format!("self.pipelineRef == oldSelf.pipelineRef && {}", unchanged.join(" && "));
-    json!([
-        {
+    vec![
+        json!({
             "rule": unchanged,
             "message": "only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else",
-        },
-        {
+        }),
+        json!({
             // On an update there is an old object; at creation there is none.
             "rule": "oldSelf.hasValue() || !has(self.approval)",
             "message": "a DlqReplay can't be created with its approval: leave it out, and let another user add it to the plan",
             "optionalOldSelf": true,
-        },
-        {
+        }),
+        json!({
             "rule": "!has(oldSelf.approval) || (has(self.approval) && self.approval == oldSelf.approval)",
             "message": "an approval never changes once set: set cancel, and create a new DlqReplay",
-        },
-        {
+        }),
+        json!({
             "rule": "!has(self.approval) || !has(self.requestedBy) || self.approval.approvedBy != self.requestedBy",
             "message": "the requester may not approve their own replay: let another user approve",
-        },
-        {
+        }),
+        json!({
             "rule": "!has(self.approval) || !has(self.approval.approverAccount) || !has(self.requesterAccount) || self.approval.approverAccount.issuer != self.requesterAccount.issuer || self.approval.approverAccount.subject != self.requesterAccount.subject",
             "message": "the approver's account has requested this replay: let another user approve",
-        },
-        {
+        }),
+        json!({
             "rule": "!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)",
             "message": "a cancelled replay never runs again: create a new DlqReplay",
-        },
-        {
+        }),
+        json!({
+            "rule": "!has(self.cancelReason) || (has(self.cancel) && self.cancel)",
+            "message": "cancelReason explains a cancellation: set cancel too, or leave it out",
+        }),
+        json!({
+            "rule": "!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancelReason) ? has(oldSelf.cancelReason) && self.cancelReason == oldSelf.cancelReason : !has(oldSelf.cancelReason))",
+            "message": "the replay is already cancelled, and its cancelReason never changes",
+        }),
+    ]
+}
+
+/// The fields of a DlqReplay that exclude each other.
+fn replay_combinations() -> Vec<Value> {
+    vec![
+        json!({
             "rule": "!(has(self.from) && has(self.to)) || !(has(self.from.parkingLot) && has(self.to.parkingLot))",
             "message": "from and to are the same queue: choose another target",
-        },
-        {
+        }),
+        json!({
             "rule": "!(has(self.from) && has(self.to)) || !(has(self.from.quarantine) && has(self.to.quarantine)) || self.from.quarantine.category != self.to.quarantine.category",
             "message": "from and to are the same queue: choose another target",
-        },
-        {
+        }),
+        json!({
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.guard)) || !(has(self.guard.stopOnReturnPercent) || has(self.guard.sample) || has(self.guard.minReturns) || has(self.guard.canary))",
             "message": describe_guard_of_adaptive_pace(SettingNames::Fields),
-        },
-        {
+        }),
+        json!({
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))",
             "message": ADAPTIVE_NEEDS_CONSUMERS,
-        },
-        {
+        }),
+        json!({
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.from) && has(self.from.originals))",
             "message": ADAPTIVE_NEEDS_CONSUMERS,
-        },
-        {
+        }),
+        json!({
             "rule": "!has(self.to) || has(self.to.deadLetter) == (has(self.from) && has(self.from.originals))",
             "message": UNDO_TARGET,
-        },
-    ])
+        }),
+    ]
 }

@@ -1,15 +1,18 @@
-//! Suspends, resumes and cancels a replay.
+//! Suspends, resumes and cancels a replay, and rejects a request.
 
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{ListParams, Patch};
 use redrive_resources::annotations::{CHANGED_BY, TEST_NOW};
 use redrive_resources::{DlqReplay, RetryPipeline};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::actions::access::cluster::Connected;
 use crate::actions::access::missing::explain_pipeline;
 use crate::actions::error::ActionError;
+
+/// The maximum length of `spec.cancelReason`.
+pub(crate) const MAX_REASON: usize = 512;
 
 /// A change to a replay that has not ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,16 +79,50 @@ pub(crate) async fn change(
     replay: &DlqReplay,
     action: ReplayAction,
 ) -> Result<DlqReplay, ActionError> {
-    if replay.summary().is_some() {
-        let noun = replay.spec.operation().noun();
-        let phase = replay.describe_phase();
-        return Err(ActionError::Conflict(format!("the {noun} has already ended, {phase}")));
-    }
     let (spec, is_change) = match action {
         ReplayAction::Cancel => (json!({"cancel": true}), !replay.spec.cancel),
         ReplayAction::Suspend => (json!({"suspend": true}), !replay.spec.suspend),
         ReplayAction::Resume => (json!({"suspend": false}), replay.spec.suspend),
     };
+    let mut metadata = to_metadata(cluster, replay, is_change).await?;
+    if action.starts_test(replay) {
+        metadata["annotations"][TEST_NOW] = Timestamp::now().to_string().into();
+    }
+    patch(cluster, replay, &metadata, &spec).await
+}
+
+/// Cancels a request that has neither an approval nor a start, with the reason that its requester sees.
+pub(crate) async fn reject(
+    cluster: &Connected,
+    replay: &DlqReplay,
+    reason: &str,
+) -> Result<DlqReplay, ActionError> {
+    let reason = reason.trim();
+    if !(1..=MAX_REASON).contains(&reason.chars().count()) {
+        return Err(ActionError::Invalid(format!(
+            "write the reason for the rejection, in 1 to {MAX_REASON} characters"
+        )));
+    }
+    let metadata = to_metadata(cluster, replay, true).await?;
+    let noun = replay.spec.operation().noun();
+    if replay.spec.cancel {
+        return Err(ActionError::Conflict(format!("the {noun} is already cancelled")));
+    }
+    if replay.spec.approval.is_some() || replay.admission().is_some() {
+        return Err(ActionError::Conflict(format!(
+            "the {noun} is approved or has started: cancel it instead"
+        )));
+    }
+    patch(cluster, replay, &metadata, &json!({"cancel": true, "cancelReason": reason})).await
+}
+
+/// The metadata of a patch, which names the user if the spec changes. Fails for a replay that has ended.
+async fn to_metadata(cluster: &Connected, replay: &DlqReplay, is_change: bool) -> Result<Value, ActionError> {
+    if replay.summary().is_some() {
+        let noun = replay.spec.operation().noun();
+        let phase = replay.describe_phase();
+        return Err(ActionError::Conflict(format!("the {noun} has already ended, {phase}")));
+    }
     let mut metadata = json!({"uid": replay.metadata.uid});
     if is_change {
         let generation = replay.metadata.generation.unwrap_or_default() + 1;
@@ -93,9 +130,15 @@ pub(crate) async fn change(
         metadata["annotations"] =
             json!({CHANGED_BY: format!("{uid}/{generation} {}", cluster.own_name().await?)});
     }
-    if action.starts_test(replay) {
-        metadata["annotations"][TEST_NOW] = Timestamp::now().to_string().into();
-    }
+    Ok(metadata)
+}
+
+async fn patch(
+    cluster: &Connected,
+    replay: &DlqReplay,
+    metadata: &Value,
+    spec: &Value,
+) -> Result<DlqReplay, ActionError> {
     let patch = Patch::Merge(json!({"metadata": metadata, "spec": spec}));
     Ok(cluster.api().patch(&replay.name_any(), &crate::actions::patch_parameters(), &patch).await?)
 }

@@ -31,6 +31,7 @@ For a replay that edits messages, the command shows the edit. If you may read
 the messages, it also shows their values before and after.
 
 To request a replay: redrive replay PIPELINE
+To reject a request: redrive reject NAME --reason TEXT
 
 Exit codes:
   0  approved; with --watch: all selected messages were moved

@@ -27,7 +27,7 @@ use crate::console::state::Console;
 
 /// The maximum number of replays on the page. Downloads include all.
 const MAX_SHOWN: usize = 200;
-const COLUMNS: [&str; 17] = [
+const COLUMNS: [&str; 19] = [
     "namespace",
     "name",
     "pipeline",
@@ -45,6 +45,8 @@ const COLUMNS: [&str; 17] = [
     "operation",
     "failedAgain",
     "edit",
+    "cancelledBy",
+    "message",
 ];
 
 #[derive(Default, Serialize)]
@@ -76,6 +78,9 @@ struct HistoryRow {
     failed_again: Option<i64>,
     /// Empty for a deleted replay, whose record has no values of the edit.
     edit: Option<Value>,
+    cancelled_by: Option<String>,
+    /// How it has ended, with the reason for a cancellation.
+    message: Option<String>,
 }
 
 impl HistoryRow {
@@ -91,6 +96,8 @@ impl HistoryRow {
             created: replay.creation_timestamp(),
             finished: replay.summary().map(|summary| summary.finished.clone()),
             result: replay.phase(),
+            cancelled_by: replay.cancelled_by().map(str::to_owned),
+            message: replay.summary().and_then(|summary| summary.message.lines().next()).map(str::to_owned),
             moved: progress.map_or(0, |progress| progress.moved()),
             uncounted: replay.summary().and_then(|summary| summary.uncounted),
             operation: Some(replay.spec.operation()),
@@ -122,6 +129,8 @@ impl HistoryRow {
             to: Some(replay.to),
             dry_run: false,
             result: replay.result,
+            cancelled_by: replay.cancelled_by,
+            message: Some(replay.message),
             moved: replay.moved.unwrap_or_default(),
             uncounted: if replay.moved.is_some() { replay.uncounted } else { replay.selected },
             deleted: true,
@@ -219,6 +228,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                     }
                     td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " }
                         @if has_cluster { (row.result.map_or_else(|| badge("plain", if row.deleted { "Unknown" } else { "New" }), phase_badge)) }
+                        @if let (Some(ReplayReason::Cancelled), Some(message)) = (row.result, &row.message) { small { (message) } }
                     }
                     td { @if let Some(path) = &row.undo_in { (undo::button(path, &row.name)) } }
                 } } }

@@ -130,6 +130,7 @@ impl MessageData {
             deadline: _,
             suspend: _,
             cancel: _,
+            cancel_reason: _,
             ttl_after_finished: _,
         } = spec;
         let mut read = Vec::from_iter(spec.edit().into_iter().flat_map(read_by_edit));

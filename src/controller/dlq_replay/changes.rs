@@ -1,8 +1,6 @@
 //! The users who have changed a running replay, with the fields that may change.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kube::ResourceExt;
-use redrive_resources::annotations::CHANGED_BY;
 use redrive_resources::conditions::shortened;
 use redrive_resources::{DlqReplay, DlqReplaySpec, DlqReplayStatus, ReplayChange};
 use serde_json::{Map, Value};
@@ -23,20 +21,12 @@ pub(super) fn record(object: &DlqReplay, status: &mut DlqReplayStatus, now: &Tim
     let generation = object.metadata.generation.unwrap_or(1);
     let by = match generation {
         1 => object.spec.requested_by.clone(),
-        // The annotation names only the last user if several changes happened between two reconciliations.
-        _ if status.observed_generation != Some(generation - 1) => None,
-        _ => changed_by(object, generation),
+        _ => object.changed_by().map(str::to_owned),
     };
     if changes.len() == MAX_CHANGES {
         changes.remove(1);
     }
     changes.push(ReplayChange { generation, time: now.clone(), by, settings });
-}
-
-/// The user who wrote this generation; `None` if the annotation belongs to another generation or replay.
-fn changed_by(object: &DlqReplay, generation: i64) -> Option<String> {
-    let (of, user) = object.annotations().get(CHANGED_BY)?.split_once(' ')?;
-    (of == format!("{}/{generation}", object.uid()?)).then(|| user.to_owned())
 }
 
 fn settings(spec: &DlqReplaySpec) -> String {
@@ -50,6 +40,8 @@ fn settings(spec: &DlqReplaySpec) -> String {
 
 #[cfg(test)]
 mod tests {
+    use kube::ResourceExt;
+    use redrive_resources::annotations::CHANGED_BY;
     use redrive_resources::conditions::now;
     use serde_json::json;
 
@@ -75,7 +67,7 @@ mod tests {
     fn each_change_is_recorded_with_its_user() {
         let mut status = DlqReplayStatus::default();
         let approval = json!({"approval": {"approvedBy": "b", "maxMessages": 3, "planHash": "h"}});
-        for replay in [
+        for mut replay in [
             replay(1, json!({})),
             replay(1, json!({})),
             // An approval is not recorded as a change.
@@ -88,6 +80,7 @@ mod tests {
             // A copy of another replay.
             by(replay(7, json!({})), "v/7 bob"),
         ] {
+            replay.status = Some(status.clone());
             record(&replay, &mut status, &now());
             status.observed_generation = replay.metadata.generation;
         }

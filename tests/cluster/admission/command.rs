@@ -3,7 +3,7 @@
 use std::process::{Child, Command, Output, Stdio};
 
 use redrive_resources::ReplayProgress;
-use redrive_resources::annotations::TEST_NOW;
+use redrive_resources::annotations::{CHANGED_BY, TEST_NOW};
 use serde_json::{Value, json};
 
 use crate::admission::merged;
@@ -200,6 +200,28 @@ async fn suspend_resume_and_cancel_commands_update_the_spec() {
     refused(run(&requester, &["suspend", "a"]), "the replay has already ended, Cancelled: how it ended");
     let missing = format!("dlqreplays.redrive.dev \"none\" not found in namespace {}", place.namespace);
     refused(run(&requester, &["cancel", "none"]), &missing);
+    place.leave().await;
+}
+
+#[tokio::test]
+async fn rejection_needs_a_reason_which_its_requester_can_not_change() {
+    let place = Place::new("command-reject").await;
+    let Some((requester, approver, operator)) = people(&place).await else { return place.leave().await };
+    run(&requester, &["replay", "orders", "--name", "a", "-j", WHY]);
+    operator.edit_status("a", planned()).await.unwrap();
+    let reject = |reason| run(&approver, &["reject", "a", "--reason", reason]).0;
+
+    assert_eq!([" ", "real orders", "again"].map(reject), [1, 0, 1]);
+
+    let found = requester.edit("a", json!({})).await.unwrap();
+    assert_eq!(
+        [&found["spec"]["cancel"], &found["spec"]["cancelReason"]],
+        [&json!(true), &json!("real orders")]
+    );
+    assert!(found["metadata"]["annotations"][CHANGED_BY].as_str().unwrap().ends_with(APPROVER));
+    for reason in [json!("another"), Value::Null] {
+        assert!(requester.edit("a", json!({"spec": {"cancelReason": reason}})).await.is_err());
+    }
     place.leave().await;
 }
 

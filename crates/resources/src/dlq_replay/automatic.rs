@@ -194,36 +194,23 @@ impl DlqReplay {
     /// Whether such a request was cancelled instead of approved. The finalizer keeps its plan until it is deleted. A plan
     /// that its requester has not started is no request yet.
     pub fn is_rejected(&self) -> bool {
-        let is_by_reviewer =
-            self.cancelled_by().is_some_and(|user| Some(user) != self.spec.requested_by.as_ref());
         self.spec.cancel
             && self.lacks_approval()
             && self.opposes_recovery()
-            && (!self.spec.suspend || is_by_reviewer)
+            && (!self.spec.suspend || self.rejected_by().is_some())
             && self.finalizers().iter().any(|finalizer| finalizer == REPLAY_FINALIZER)
-    }
-
-    /// The user who has set `spec.cancel`, if the status records that.
-    pub(crate) fn cancelled_by(&self) -> Option<&String> {
-        let is_cancellation = |change: &&ReplayChange| change.settings.contains("\"cancel\":true");
-        self.status.as_ref()?.changes.iter().find(is_cancellation)?.by.as_ref()
-    }
-
-    /// Why a replay with `spec.cancel` ends.
-    pub fn cancellation(&self) -> String {
-        let cancelled = FieldPhrase::Cancelled;
-        match self.is_automatic() {
-            true => format!(
-                "{cancelled} (the operator cancels when recovery is blocked, as by a user's replay, or its rule changes)"
-            ),
-            false => cancelled.to_string(),
-        }
     }
 
     /// Whether the pipeline's current rule would create this replay. Users may only suspend or cancel it.
     #[must_use]
     pub fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {
-        let own = DlqReplaySpec { requested_by: None, suspend: false, cancel: false, ..self.spec.clone() };
+        let own = DlqReplaySpec {
+            requested_by: None,
+            suspend: false,
+            cancel: false,
+            cancel_reason: None,
+            ..self.spec.clone()
+        };
         // An outdated CRD drops the field of the status.
         let announced = pipeline.recovery_status().and_then(|status| status.rate_limit);
         let rate_limit = announced.or(own.rate());

@@ -4,6 +4,7 @@ mod accepted_loss;
 mod account;
 mod approval;
 mod automatic;
+mod cancellation;
 mod cause_result;
 mod checkpoint;
 mod counts;
@@ -206,6 +207,11 @@ pub struct DlqReplaySpec {
     /// Stop the replay permanently. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub cancel: bool,
+
+    /// Why the replay is cancelled, or its request rejected. Set it together with cancel.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 512))]
+    pub cancel_reason: Option<String>,
 
     /// How long this resource is kept after the replay ends. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]

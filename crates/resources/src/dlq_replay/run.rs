@@ -251,8 +251,15 @@ impl DlqReplaySpec {
     /// The immutable fields of this spec, in canonical form: everything except suspend, cancel, pace, guard and
     /// approval.
     pub fn immutable(&self) -> String {
-        let immutable =
-            Self { suspend: false, cancel: false, pace: None, guard: None, approval: None, ..self.clone() };
+        let immutable = Self {
+            suspend: false,
+            cancel: false,
+            cancel_reason: None,
+            pace: None,
+            guard: None,
+            approval: None,
+            ..self.clone()
+        };
         // Earlier versions don't know the account, and have to compute the same hashes after a rollback.
         let immutable = Self { requester_account: None, ..immutable };
         // A struct of strings and numbers always serializes to JSON.

@@ -175,7 +175,7 @@ impl FinishedReplay {
     /// The request alone, without a result.
     pub fn at_start(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> Self {
         let spec = &replay.spec;
-        let user = |name: &String| fit(name, MAX_USER_BYTES);
+        let user = |name: &str| fit(name, MAX_USER_BYTES);
         let policy = pipeline.and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
         let audit_headers = policy.map(|policy| policy.audit_headers.as_slice()).unwrap_or_default();
         Self {
@@ -186,8 +186,8 @@ impl FinishedReplay {
             operation: spec.operation(),
             is_edit: spec.edit().is_some(),
             is_automatic: replay.is_automatic(),
-            requested_by: spec.requested_by.as_ref().map(user),
-            approved_by: replay.approved_by().map(user),
+            requested_by: spec.requested_by.as_deref().map(user),
+            approved_by: replay.approved_by().map(|name| user(name)),
             cancelled_by: replay.cancelled_by().map(user),
             justification: fit(&spec.justification, MAX_JUSTIFICATION_BYTES),
             from: json!(spec.from()),

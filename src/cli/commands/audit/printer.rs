@@ -1,5 +1,6 @@
 //! Prints audit records and summaries: as a table for people, and whole for programs.
 
+use redrive_resources::conditions::ReplayReason;
 use std::io::{IsTerminal, stdout};
 
 use clap::ValueEnum;
@@ -60,7 +61,11 @@ impl RecordPrinter<RecordedReplay, 8> {
                 replay.name.clone(),
                 if replay.is_edit { "Edit" } else { replay.operation.as_str() }.to_owned(),
                 or_dash(replay.moved),
-                or_dash(replay.result),
+                match replay.result {
+                    // It names the user and the reason.
+                    Some(ReplayReason::Cancelled) => format!("Cancelled ({})", replay.message),
+                    result => or_dash(result),
+                },
                 or_dash(replay.requested_by.as_ref()),
                 or_dash(replay.approved_by.as_ref()),
                 replay.justification.clone(),

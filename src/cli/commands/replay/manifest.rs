@@ -64,6 +64,7 @@ pub(super) fn manifest(
         deadline: arguments.deadline,
         suspend: arguments.suspend,
         cancel: false,
+        cancel_reason: None,
         ttl_after_finished: arguments.ttl,
         recovery: None,
     };

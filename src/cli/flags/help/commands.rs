@@ -112,6 +112,15 @@ const REPLAYS: &[CommandHelp] = &[
         flags: "limit comment yes watch namespace context",
     },
     CommandHelp {
+        name: "reject",
+        examples: [
+            "redrive reject load-test --reason \"these are real orders\"",
+            "redrive reject orders -n shop --reason \"wait for release 4.2\"",
+            "redrive reject load-test --context production --reason \"wrong cluster\"",
+        ],
+        flags: "reason namespace context",
+    },
+    CommandHelp {
         name: "suspend",
         examples: [
             "redrive suspend currency-fix",

@@ -95,7 +95,7 @@ async function requestReplay(page) {
   await link(page, /^Replay.* 5 messages…/).click();
   await page.getByLabel("Justification").fill("the consumer is fixed");
   await button(page, "Make the plan").click();
-  await button(page, "Start when approved").click();
+  await button(page, "Submit for approval").click();
   await button(page, "Pause").waitFor();
   return page.url();
 }
@@ -121,11 +121,11 @@ export async function keycloak(binary, namespace, secret) {
   await server.change("PUT", paths.ann, account("ann", { email: "ann+2@example.com", emailVerified: true }));
   const renamed = await signIn(replay, "ann");
   await see(renamed, "the account of ann+2@example.com requested this replay");
-  assert.ok(await button(renamed, "Approve this plan").isDisabled());
+  assert.ok(await button(renamed, /^Approve this plan/).isDisabled());
 
   await server.change("PUT", paths.client, { attributes: { "id.token.signed.response.alg": "ES512" } });
   const approver = await signIn(replay, "ben");
-  await button(approver, "Approve this plan").click();
+  await button(approver, /^Approve this plan/).click();
   await requester.locator(".badge", { hasText: /^Completed$/ }).waitFor();
   await see(requester, "ben@example.com");
   for (const text of ["console.oidc.scopes to save", "email_verified is false", "/leads"]) assert.ok(log().includes(text), log());

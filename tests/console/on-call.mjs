@@ -29,7 +29,7 @@ async function assertPlanned(page, orders) {
 /** Both users may approve, but not their own requests. `review` gets the approver's page. */
 async function startWithApproval(page, approver, review) {
   const approve = (user) => user.getByRole("button", { name: /^Approve this plan/ });
-  await page.getByRole("button", { name: /^Start when approved/ }).click();
+  await page.getByRole("button", { name: /^Submit for approval/ }).click();
   await button(page, "Pause").waitFor();
   assert.ok(await approve(page).isDisabled());
   await approver.goto(new URL(new URL(page.url()).pathname, approver.url()).href);

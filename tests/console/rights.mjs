@@ -260,13 +260,14 @@ async function editIsApprovedByAnotherUser() {
   await viewer.get(replay, "the inspect verb", BODIES);
   await inspector.get(replay, "read-bodies", BODIES);
   const approval = approvalOf(await inspector.until(replay, "Approve this plan"));
+  await inspector.post(`${replay}/approve`, approval, 409);
+  await reader.post(`${replay}/resume`, {}, 303);
   await reader.post(`${replay}/approve`, approval, 403);
   await renamedRequesterIsRefused(replay, approval);
   await inspector.post(`${replay}/approve`, approval, 303);
   const { spec } = JSON.parse(kubectl(["get", "dlqreplay", "fix", "-o", "json"]));
   assert.deepEqual(spec.requesterAccount, { issuer: provider.issuer, subject: "zoë-李" });
   assert.deepEqual(spec.approval.approverAccount, { issuer: provider.issuer, subject: "ivan" });
-  await reader.post(`${replay}/resume`, {}, 303);
   await viewer.until(replay, "Audit records", ["Cancel the replay"]);
   const records = execFileSync(binary, ["audit", "fix", "-n", namespace, "-o", "json"], { encoding: "utf8" });
   for (const name of ["zoë-李@example.com", "ivan@example.com"]) {
@@ -276,12 +277,17 @@ async function editIsApprovedByAnotherUser() {
   await outsider.get("/history.json", "[]", ["example.com"]);
 }
 
+/** Returns the fields of the form that approves it. */
+async function submitDiscard(name, fingerprint) {
+  await reader.post(`${ORDERS}/replay?to=discard`, request(name, { select: JSON.stringify({ fingerprints: [fingerprint] }) }), 303);
+  const approval = approvalOf(await inspector.until(`${REPLAYS}/${name}`, "Approve this plan"));
+  await reader.post(`${REPLAYS}/${name}/resume`, {}, 303);
+  return approval;
+}
+
 async function discardIsApprovedByAnotherUser(fingerprint) {
-  const replay = `${REPLAYS}/drop`;
-  await reader.post(`${ORDERS}/replay?to=discard`, request("drop", { select: JSON.stringify({ fingerprints: [fingerprint] }) }), 303);
-  await inspector.post(`${replay}/approve`, approvalOf(await inspector.until(replay, 'name="plan"')), 303);
-  await reader.post(`${replay}/resume`, {}, 303);
-  await viewer.until(replay, "Audit records", ["Cancel the"]);
+  await inspector.post(`${REPLAYS}/drop/approve`, await submitDiscard("drop", fingerprint), 303);
+  await viewer.until(`${REPLAYS}/drop`, "Audit records", ["Cancel the"]);
 }
 
 async function restoreNeedsItsVerbAndAnotherUser(file) {

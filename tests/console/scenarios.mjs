@@ -60,8 +60,8 @@ async function incident(requesterAddress, approverAddress) {
   await check(page, "new-replay");
   await click(button(page, "Make the plan"));
   await see(page, "can't approve it");
-  assert.ok(await button(page, "Approve this plan").isDisabled());
-  await click(button(page, "Start when approved"));
+  assert.ok(await button(page, /^Approve this plan/).isDisabled());
+  await click(button(page, "Submit for approval"));
   await button(page, "Pause").waitFor();
 
   const approver = await open(approverAddress);
@@ -70,7 +70,7 @@ async function incident(requesterAddress, approverAddress) {
   await click(link(approver, /^orders-\d+/));
   await see(approver, "320 of 2,000 messages");
   await check(approver, "approval", { fullPage: true });
-  await click(button(approver, "Approve this plan"));
+  await click(button(approver, /^Approve this plan/));
   await page.locator(".badge", { hasText: /^Completed$/ }).waitFor();
   assert.equal(clicks, 6);
   await check(page, "replay");

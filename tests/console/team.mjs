@@ -50,7 +50,7 @@ async function investigate(page) {
 
 /** Sends the form despite its disabled button. */
 const forceApproval = (page) =>
-  button(page, "Approve this plan").evaluate(async ({ form }) => {
+  button(page, /^Approve this plan/).evaluate(async ({ form }) => {
     const body = new URLSearchParams(new FormData(form));
     const answer = await fetch(`${location.pathname}/approve`, { method: "POST", body });
     return { ok: answer.ok, text: await answer.text() };
@@ -61,9 +61,9 @@ async function requestReplay(page) {
   await page.getByLabel("Justification").fill("the ledger is back");
   await button(page, "Make the plan").click();
   await see(page, "can't approve it");
-  await button(page, "Start when approved").click();
+  await button(page, "Submit for approval").click();
   await button(page, "Pause").waitFor();
-  assert.ok(await button(page, "Approve this plan").isDisabled());
+  assert.ok(await button(page, /^Approve this plan/).isDisabled());
   const answer = await forceApproval(page);
   assert.ok(!answer.ok && answer.text.includes("can't approve it"), answer.text);
   return page.url();
@@ -111,7 +111,7 @@ export async function team(alertLink, namespace) {
   assert.doesNotMatch(await approver.content(), /Globex/);
   await follow(approver, replay);
   await see(approver, "3 of 5 messages");
-  await button(approver, "Approve this plan").click();
+  await button(approver, /^Approve this plan/).click();
   await requester.locator(".badge", { hasText: /^Completed$/ }).waitFor();
   await see(requester, "ben@example.com");
 }

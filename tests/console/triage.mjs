@@ -28,12 +28,35 @@ async function resendOneOrder(page) {
   await finish(page, 21);
 }
 
+/** Enter in the comment must not approve, and the label follows the approver's limit. */
+async function rejectDiscard(page, approver) {
+  for (const order of [4701, 4703]) await orderRow(page, order).getByRole("checkbox").check();
+  await button(page, "Discard checked…").click();
+  await plan(page, "these look old");
+  await button(page, "Submit for approval: delete 2 messages").click();
+  await button(page, "Pause").waitFor();
+  await follow(approver, page);
+  await approver.getByText("Approve only a part").click();
+  await approver.getByLabel("Delete at most").fill("1");
+  await button(approver, "Set the limit").click();
+  await button(approver, "Approve this plan: delete 1 message").waitFor();
+  const comment = approver.getByLabel("Comment");
+  await comment.fill("No, do not delete these");
+  await comment.press("Enter");
+  await check(approver, "rejection");
+  await button(approver, "Reject").click();
+  await see(page, /rejected by \S+: "No, do not delete these"/);
+  await link(approver, "History").click();
+  await see(approver, /rejected by \S+: "No, do not delete these"/);
+  await link(page, "Back to orders").click();
+}
+
 async function discardThree(page, approver) {
   for (const order of [4701, 4703, 4705]) await orderRow(page, order).getByRole("checkbox").check();
   await button(page, "Discard checked…").click();
   await see(page, "always, by another user");
   await plan(page, "orders of a load test");
-  await button(page, "Start when approved: delete 3 messages").click();
+  await button(page, "Submit for approval: delete 3 messages").click();
   await button(page, "Pause").waitFor();
   await follow(approver, page);
   await link(page, "Show the 3 messages of the request").click();
@@ -105,6 +128,7 @@ export async function triage(requesterAddress, approverAddress) {
   await link(page, /^orders$/).click();
   await see(page, "22 messages read");
   await resendOneOrder(page);
+  await rejectDiscard(page, approver);
   await discardThree(page, approver);
   await correctTypo(page, approver);
   await findDeploy(page);

@@ -96,6 +96,11 @@ pub(crate) fn has_unmapped_requester(replay: &DlqReplay) -> bool {
     replay.spec.requested_by.as_ref().is_some_and(|requester| requester.ends_with(UNMAPPED_SUFFIX))
 }
 
+/// Whether it is a plan that its requester still reviews. An approval would not start it.
+pub(crate) fn is_draft(replay: &DlqReplay) -> bool {
+    replay.spec.suspend && replay.spec.plan_expires_after.is_some() && replay.admission().is_none()
+}
+
 fn require_other_user(replay: &DlqReplay, approver: &Approver) -> Result<(), ActionError> {
     let Approver { name, account } = approver;
     let noun = replay.spec.operation().noun();

@@ -1,6 +1,7 @@
 //! One module for each page. maud escapes every value; no page builds HTML from strings.
 
 mod activity;
+mod approval;
 mod body;
 pub(super) mod cause;
 mod cause_groups;

@@ -9,9 +9,10 @@ use redrive_brokers::interface::Capabilities;
 use redrive_dead_letter::words::{BrokerWords, capitalized};
 use redrive_resources::conditions::ReplayReason;
 use redrive_resources::replay_history::FinishedReplay;
-use redrive_resources::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
+use redrive_resources::{DlqReplay, ReplayFrom, ReplayTo, RetryPipeline};
 use serde::Deserialize;
 
+use super::approval::{self, require_approvals, require_submitted};
 use super::layout::{PageLayout, PageRefresh};
 use super::parts::{NO_REQUESTER, badge, command, counted, link_button, operation_badge};
 use super::planned_messages::{PlannedSection, permitted_queue};
@@ -21,9 +22,8 @@ use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
 use crate::actions::access::cluster::Connected;
 use crate::actions::access::rights::is_permitted;
 use crate::actions::error::ActionError;
-use crate::actions::replay::approve::{Approver, approvable, approve, has_unmapped_requester, review};
-use crate::actions::replay::control::{ReplayAction, control};
-use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
+use crate::actions::replay::approve::{approve, has_unmapped_requester, is_draft, review};
+use crate::actions::replay::control::{ReplayAction, control, reject};
 use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
@@ -33,9 +33,6 @@ use crate::console::team::MessageData;
 
 /// The maximum number of fingerprints in a link. More would make the URL too long.
 const MAX_LINKED_MESSAGES: usize = 200;
-const NO_APPROVER: &str = "To approve you need the redrive-approver role in this namespace.";
-const APPROVAL_IS_OFF: &str = "Approval in the team console is off, because a user with another name in the cluster \
-    could approve their own request. An administrator turns it on with the chart value console.approvals.names.";
 
 pub(super) fn path(replay: &DlqReplay) -> String {
     path_of(&replay.namespace().unwrap_or_default(), &replay.name_any())
@@ -49,6 +46,8 @@ pub(super) fn path_of(namespace: &str, name: &str) -> String {
 pub(in crate::console) struct ReplayPageQuery {
     /// The number of messages that the form for this replay has shown.
     pub(super) shown: Option<usize>,
+    /// The maximum number of messages that the user is about to approve.
+    limit: Option<i64>,
 }
 
 pub(in crate::console) async fn show(
@@ -71,12 +70,8 @@ pub(in crate::console) async fn show(
         let may_create = console.team().is_none() || is_permitted(&cluster, "create", None).await?;
         next_steps(&replay, &pipeline_path, may_create, capabilities)
     };
-    let is_waiting = replay.phase() == Some(ReplayReason::AwaitingApproval);
-    let approval = if is_waiting {
-        approval(&console, &cluster, &replay, &flags, capabilities).await?
-    } else {
-        html! {}
-    };
+    let approval =
+        approval::render(&console, &cluster, &replay, &path(&replay), query.limit, capabilities).await?;
     let (preview, is_reading) = Box::pin(edit_preview(&console, &cluster, &replay, capabilities.words)).await;
     let planned = Box::pin(PlannedSection::of_replay(&console, &replay)).await;
     let (causes, new_failures) = Box::pin(causes(&console, &replay, capabilities.words)).await;
@@ -87,7 +82,7 @@ pub(in crate::console) async fn show(
             (sections::progress(&replay, capabilities.words))
             (new_failures.render(&pipeline_path, capabilities.words))
             (sections::difference(&replay, query.shown, capabilities.words))
-            (deletion_warning(&replay, capabilities))
+            (sections::deletion_warning(&replay, None, capabilities))
             (messages_link(&replay, &pipeline_path, capabilities.words))
         }
         div #keys data-live { (outdated) }
@@ -189,27 +184,9 @@ fn is_held(replay: &DlqReplay) -> bool {
     replay.spec.suspend && replay.phase() == Some(ReplayReason::Paused)
 }
 
-/// "delete N messages", for a discard that can still delete them.
-fn deletion(replay: &DlqReplay, words: BrokerWords) -> Option<String> {
-    let left = sections::expected(replay, replay.plan()?)
-        - replay.progress().map_or(0, |progress| progress.replayed);
-    let is_open = replay.summary().is_none() && !replay.spec.dry_run && !replay.spec.cancel;
-    (is_open && replay.spec.operation() == ReplayOperation::Discard)
-        .then(|| format!("{} {}", ReplayOperation::Discard.verb(words), counted(left.max(0), words.message)))
-}
-
-fn deletion_warning(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
-    let keeps_originals = replay.plan().is_some_and(|plan| plan.facts().originals.is_some());
-    html! { @if let Some(deletion) = deletion(replay, capabilities.words) {
-        @if capabilities.has_ledger { p.notice.warn { (DISCARD_ERASES_NOTHING) } }
-        @else if keeps_originals { p.notice.warn { b { "This discard will " (deletion) "." } " An undo brings them back while their originals are kept." } }
-        @else { p.notice.bad { b { "This discard will " (deletion) " permanently." } " No consumer gets them, and they can't be restored." } }
-    } }
-}
-
 /// The class and the label of a button that lets a replay proceed.
 fn proceed_button(replay: &DlqReplay, label: &str, words: BrokerWords) -> (&'static str, String) {
-    deletion(replay, words).map_or_else(
+    sections::deletion(replay, None, words).map_or_else(
         || ("primary", label.to_owned()),
         |deletion| ("destructive", format!("{label}: {deletion}")),
     )
@@ -229,7 +206,8 @@ async fn controls(
         (false, _) => ("suspend", ("", "Pause".to_owned())),
         (true, Some(_)) => ("resume", proceed_button(replay, "Resume", words)),
         (true, None) if replay.phase() == Some(ReplayReason::AwaitingApproval) => {
-            ("resume", proceed_button(replay, "Start when approved", words))
+            let label = if is_draft(replay) { "Submit for approval" } else { "Start when approved" };
+            ("resume", proceed_button(replay, label, words))
         }
         (true, None) => ("resume", proceed_button(replay, "Start", words)),
     };
@@ -247,44 +225,6 @@ async fn controls(
             @if !may_change { span.muted { (NO_REQUESTER) } }
         }
         details { summary { "Commands" } @for verb in [action, "cancel"] { (command(&format!("redrive {verb} {name}{flags}"))) } }
-    })
-}
-
-fn require_approvals(console: &Console) -> Result<(), ActionError> {
-    console.allows_approval().then_some(()).ok_or_else(|| ActionError::Forbidden(APPROVAL_IS_OFF.to_owned()))
-}
-
-async fn approval(
-    console: &Console,
-    cluster: &Connected,
-    replay: &DlqReplay,
-    flags: &str,
-    capabilities: Capabilities,
-) -> Result<Markup, PageError> {
-    let words = capabilities.words;
-    let name = replay.name_any();
-    let (may_approve, user) =
-        tokio::try_join!(is_permitted(cluster, "approve", Some(&name)), cluster.own_name())?;
-    let Some(plan) = replay.plan() else { return Ok(html! {}) };
-    let approver = Approver { name: user, account: console.account()? };
-    let obstacle =
-        approvable(replay, &approver).and(require_approvals(console)).err().map(|error| error.to_string());
-    let obstacle = obstacle.or_else(|| (!may_approve).then(|| NO_APPROVER.to_owned()));
-    let (class, label) = proceed_button(replay, "Approve this plan", words);
-    Ok(html! {
-        form.card method="post" action={ (path(replay)) "/approve" } {
-            h2 { "Approval" }
-            (deletion_warning(replay, capabilities))
-            @if replay.spec.edit().is_some() { p.notice.warn { b { "This replay changes its " (words.messages) "." } " Your approval covers " a href="#edit" { "the edit" } "." } }
-            input type="hidden" name="plan" value=(plan.hash);
-            fieldset.search disabled[obstacle.is_some()] aria-label="Approval" {
-                label { (capitalized(replay.spec.operation().verb(words))) " at most" input type="number" name="messages" value=(sections::maximum(replay, plan)) min="1" required; }
-                label.grow { "Comment, optional" input name="comment" autocomplete="off"; }
-                button class={ "button " (class) } { (label) }
-            }
-            @if let Some(why) = obstacle { p.muted { (why) } }
-            @if !has_unmapped_requester(replay) { (command(&format!("redrive approve {name}{flags}"))) }
-        }
     })
 }
 
@@ -335,7 +275,7 @@ fn next_steps(
     }
 }
 
-/// The form of every action on a replay. Only an approval sends all fields.
+/// The form of every action on a replay. Only an approval and a rejection send all fields.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(in crate::console) struct ApprovalForm {
@@ -362,6 +302,7 @@ pub(in crate::console) async fn change(
             control(&cluster, &name, ReplayAction::Resume).await?
         }
         "cancel" => control(&cluster, &name, ReplayAction::Cancel).await?,
+        "reject" => reject(&cluster, &cluster.api().get(&name).await?, &form.comment).await?,
         "read" => {
             let replay = cluster.api::<DlqReplay>().get(&name).await?;
             granted_queue(&console, &replay).await?;
@@ -377,12 +318,13 @@ pub(in crate::console) async fn change(
         "approve" => {
             require_approvals(&console)?;
             let pending = review(&cluster, &name, Some(&form.plan), console.account()?).await?;
+            require_submitted(&pending.replay)?;
             let comment = Some(form.comment.trim()).filter(|comment| !comment.is_empty());
             approve(&cluster, &pending, form.messages, comment).await?
         }
         other => {
             return Err(PageError::invalid(format!(
-                "{other:?} is none of suspend, resume, cancel, read and approve"
+                "{other:?} is none of suspend, resume, cancel, read, approve and reject"
             )));
         }
     };

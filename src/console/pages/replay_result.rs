@@ -6,6 +6,7 @@ use redrive_resources::DlqReplay;
 use redrive_resources::conditions::ReplayReason;
 
 use super::parts::{badge, number, phase_badge, split_words};
+use crate::actions::replay::approve::is_draft;
 use crate::actions::replay::result_view::ResultView;
 
 pub(super) fn to_view(replay: &DlqReplay, words: BrokerWords) -> Option<ResultView> {
@@ -67,6 +68,7 @@ pub(super) fn sum_of_parts(parts: &[DlqReplay], words: BrokerWords) -> Markup {
 pub(super) fn replay_phase(replay: &DlqReplay) -> Markup {
     match replay.phase() {
         Some(ReplayReason::Paused) if replay.admission().is_none() => badge("warn", "Not started"),
+        Some(ReplayReason::AwaitingApproval) if is_draft(replay) => badge("plain", "Not submitted"),
         Some(phase) => result_badge(phase, [replay]),
         None => badge("plain", "Waiting for the operator"),
     }

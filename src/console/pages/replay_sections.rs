@@ -19,8 +19,9 @@ use serde_json::{Value, json};
 
 use super::parts::{ago, command, counted, date, facts, figure, number, seconds, split_words};
 use super::replay_result;
-use crate::actions::replay::approve::has_unmapped_requester;
+use crate::actions::replay::approve::{has_unmapped_requester, is_draft};
 use crate::actions::replay::audit::{needs_stream, read_records};
+use crate::actions::replay::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::replay::replay_result::result_figures;
 
 /// The maximum number of audit records on the page.
@@ -44,6 +45,24 @@ pub(super) fn maximum(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
 pub(super) fn bound(replay: &DlqReplay) -> &'static str {
     let may_move_more = replay.plan().is_some_and(|plan| maximum(replay, plan) > expected(replay, plan));
     if may_move_more { "at least " } else { "" }
+}
+
+/// "delete N messages", for a discard that can still delete them, within the `limit` of an approver.
+pub(super) fn deletion(replay: &DlqReplay, limit: Option<i64>, words: BrokerWords) -> Option<String> {
+    let left = expected(replay, replay.plan()?).min(limit.unwrap_or(i64::MAX))
+        - replay.progress().map_or(0, |progress| progress.replayed);
+    let is_open = replay.summary().is_none() && !replay.spec.dry_run && !replay.spec.cancel;
+    (is_open && replay.spec.operation() == ReplayOperation::Discard)
+        .then(|| format!("{} {}", ReplayOperation::Discard.verb(words), counted(left.max(0), words.message)))
+}
+
+pub(super) fn deletion_warning(replay: &DlqReplay, limit: Option<i64>, capabilities: Capabilities) -> Markup {
+    let keeps_originals = replay.plan().is_some_and(|plan| plan.facts().originals.is_some());
+    html! { @if let Some(deletion) = deletion(replay, limit, capabilities.words) {
+        @if capabilities.has_ledger { p.notice.warn { (DISCARD_ERASES_NOTHING) } }
+        @else if keeps_originals { p.notice.warn { b { "This discard will " (deletion) "." } " An undo brings them back while their originals are kept." } }
+        @else { p.notice.bad { b { "This discard will " (deletion) " permanently." } " No consumer gets them, and they can't be restored." } }
+    } }
 }
 
 /// When the replay guard sends its test messages, unless a user has paused or ended the replay.
@@ -113,7 +132,7 @@ pub(super) fn progress(replay: &DlqReplay, words: BrokerWords) -> Markup {
             } }
             (replay_result::answer(view.as_ref()))
             p #message { @if is_unstarted { "The plan is ready, and no " (words.message) " was " (operation.participle(words)) ". Read the plan, then start the " (operation.noun()) "." }
-            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No " (words.message) " was " (operation.participle(words)) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
+            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No " (words.message) " was " (operation.participle(words)) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else if is_draft(replay) { "Read the plan, then submit it. It runs as soon as another user has approved it." } @else { "Another user has to read the plan and approve it." } }
             @else {
                 (replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message))
             } }
@@ -200,6 +219,7 @@ pub(super) fn request(replay: &DlqReplay, words: BrokerWords) -> Markup {
         "recovery",
         "suspend",
         "cancel",
+        "cancelReason",
         "planExpiresAfter",
         "deadline",
     ];

@@ -77,6 +77,21 @@ updates:
 refused:
   - 'spec: a cancelled replay never runs again: create a new DlqReplay'
 ---
+case: a reason without a cancellation
+base: replay
+updates:
+  - {spec: {cancelReason: these are real orders}}
+refused:
+  - 'spec: cancelReason explains a cancellation: set cancel too, or leave it out'
+---
+case: a reason after the cancellation
+base: replay
+manifest: {spec: {cancel: true}}
+updates:
+  - {spec: {cancelReason: these are real orders}}
+refused:
+  - 'spec: the replay is already cancelled, and its cancelReason never changes'
+---
 case: another pipeline
 base: replay
 updates:

@@ -15,10 +15,9 @@ use redrive_topology::validate::Problem;
 use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
-use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayChange, ReplayRecovery, RunName};
+use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, RunName};
 use crate::annotations::REPLAY_FINALIZER;
 use crate::conditions::ReplayReason;
-use crate::field_phrase::FieldPhrase;
 use crate::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
 use crate::{
     Duration, Guard, OnFailure, Pace, QueueRole, RecoveryOverload, ReplayFrom, ReplayOperation, RetryMode,

@@ -7,8 +7,9 @@ use sha2::{Digest, Sha256};
 use super::attribute::{
     AttributeValue, MessageAttribute, MessageAttributes, is_accepted_text, is_attribute_name, total_size,
 };
-use super::own_attribute::{OWN_ATTRIBUTE, key_of, pack};
+use super::own_attribute::{OWN_ATTRIBUTE, displace, key_of, pack};
 use crate::message::origin::is_fifo;
+use crate::message::replay_header::KEPT_FOR;
 use crate::message::{MessageOrigin, Properties};
 
 /// The highest `MaximumMessageSize`, and the largest payload of an asynchronous invocation.
@@ -86,15 +87,26 @@ impl NewMessage {
         target: SendTarget,
     ) -> Result<Self, SendRefusal> {
         let body = String::from_utf8(body).map_err(|_| SendRefusal::Body)?;
-        let (mut attributes, own_fields) = checked_attributes(origin, properties, &body, target)?;
+        let (mut attributes, mut own_fields) = checked_attributes(origin, properties, &body, target)?;
         let id = properties.message_id.as_deref().unwrap_or_default();
         let deduplication_id = target.is_fifo.then(|| to_deduplication_id(id, &body, &attributes));
-        let free_bytes = target.max_bytes - body.len() - total_size(&attributes);
-        let has_place = attributes.len() < MAX_ATTRIBUTES && !attributes.contains_key(OWN_ATTRIBUTE);
+        // An undo finds an original by Redrive's headers, and no consumer reads it.
+        let is_original = properties.header(KEPT_FOR).is_some();
+        let mut has_place = attributes.len() < MAX_ATTRIBUTES && !attributes.contains_key(OWN_ATTRIBUTE);
+        if is_original && !has_place {
+            displace(&mut attributes, &mut own_fields);
+            has_place = true;
+        }
         let mut omits_own_headers = false;
         if !own_fields.is_empty() {
-            let own = pack(&own_fields).filter(|own| has_place && own.size(OWN_ATTRIBUTE) <= free_bytes);
+            let own = pack(&own_fields);
+            let own_bytes = own.as_ref().map_or(0, |own| own.size(OWN_ATTRIBUTE));
+            let bytes = body.len() + total_size(&attributes) + own_bytes;
+            let own = own.filter(|_| has_place && bytes <= target.max_bytes);
             omits_own_headers = own.is_none();
+            if omits_own_headers && is_original {
+                return Err(SendRefusal::TooLarge { bytes, max_bytes: target.max_bytes });
+            }
             attributes.extend(own.map(|own| (OWN_ATTRIBUTE.to_owned(), own)));
         }
         Ok(Self {

@@ -3,6 +3,7 @@ use redrive_dead_letter::cause::CauseVariant;
 use redrive_dead_letter::compatibility::CompatibilityRules;
 use redrive_dead_letter::edit::MessageEdit;
 use redrive_dead_letter::framework::FrameworkTable;
+use redrive_dead_letter::kept::{KeptFor, KeptOperation};
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_dead_letter::message::{Message, Outgoing};
 use redrive_dead_letter::rewrite::{Wire, replays};
@@ -100,6 +101,37 @@ pub(crate) fn set_aside(message: Message) -> NewMessage {
 pub(crate) fn export(message: &Message, rules: &ExportRules) -> String {
     let line = ExportedMessage::of_variant(message.clone(), &CauseVariant::default(), rules, TABLE);
     serde_json::to_string(&line.with_fingerprint(Fingerprint::of(message))).unwrap()
+}
+
+fn to_original(attributes: &str, body: &str) -> Message {
+    let mut message = read(received(attributes, body));
+    let kept_for = KeptFor {
+        operation: KeptOperation::Discard,
+        requested_by: None,
+        approved_by: None,
+        justification: "a load test".to_owned(),
+    };
+    kept_for.write(&mut message.properties);
+    message
+}
+
+#[rstest]
+#[case::ten_attributes(TEN)]
+#[case::the_name_is_taken("x-redrive=mine a/Number=1")]
+fn original_keeps_its_record_and_all_attributes(#[case] attributes: &str) {
+    let original = to_original(attributes, "order");
+    let sent =
+        NewMessage::from_parts(&original.origin, &original.properties, original.body.clone(), STANDARD)
+            .unwrap();
+    assert!(sent.attributes.len() <= 10);
+    assert_eq!(read(deliver(sent)).properties.headers, original.properties.headers);
+}
+
+#[test]
+fn original_without_room_for_its_record_is_not_sent() {
+    let Message { origin, properties, body, .. } = to_original("", &"x".repeat(STANDARD.max_bytes));
+    let sent = NewMessage::from_parts(&origin, &properties, body, STANDARD);
+    assert!(matches!(sent, Err(SendRefusal::TooLarge { .. })));
 }
 
 fn any_message() -> impl Strategy<Value = ReceivedMessage> {

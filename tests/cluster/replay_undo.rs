@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::inspect::run;
 use crate::kafka_replays::scene::{KafkaScene, numbered};
-use crate::nats_pipeline::scene::NatsScene;
+use crate::nats_pipeline::scene::{CONSUMER, NatsScene, STREAM, to_messages};
 use crate::sqs_pipeline::scene::{self as sqs, SqsScene, without_wait};
 use crate::support::amqp::{self, Wire};
 use crate::support::eventually;
@@ -114,6 +114,73 @@ async fn discard_on_sqs_needs_the_queue_for_originals_and_is_undone_exactly_once
     assert_eq!(scene.take(sqs::QUEUE).await, numbered("order", 3));
     assert_eq!(scene.take(sqs::DLQ).await, [""; 0]);
     assert_replay_runs_once_in_a_new_cluster(&scene.world).await;
+    scene.world.leave().await;
+}
+
+async fn discard_three(world: &World) {
+    world.replay("mistake", json!({"to": {"discard": {}}})).await;
+    world.until_phase("mistake", "AwaitingApproval").await;
+    world.approve("mistake", 3).await;
+    assert_eq!(moved(&world.until_phase("mistake", "Completed").await), 3);
+}
+
+/// The kinds of the events in the only story of the message with this id.
+async fn story_of(world: &World, id: &str) -> Vec<Value> {
+    let (_, out, error) =
+        run(&["inspect", "orders", "--message-id", id, "-o=json", "-n", &world.namespace], &[]).await;
+    let found: Value = serde_json::from_str(&out).expect(&error);
+    let [story] = found["history"]["stories"].as_array().unwrap().as_slice() else { panic!("{found}") };
+    story["events"].as_array().unwrap().iter().map(|event| event["kind"].clone()).collect()
+}
+
+#[tokio::test]
+async fn order_on_nats_has_one_story_and_comes_back_once_by_a_search_or_an_export() {
+    let mut scene = NatsScene::new("undo-nats-ways", "limits").await;
+    scene.start(json!({"replayPolicy": {"preset": "OnCall"}})).await;
+    let mut orders = to_messages(&numbered("order", 3));
+    orders[0].headers.push(("Nats-Msg-Id".to_owned(), "m-0".to_owned()));
+    scene.nats.fail(STREAM, CONSUMER, &orders, Answer::Nak).await;
+    scene.until_count("/deadLetters/messages", 3).await;
+    let world = &scene.world;
+    let export = tempfile::NamedTempFile::new().unwrap();
+    let search = ["export", "orders", "--search", &orders[1].text(), "-n", &world.namespace];
+    std::fs::write(&export, run(&search, &[]).await.1).unwrap();
+    discard_three(world).await;
+    assert_eq!(story_of(world, "m-0").await, ["Failed", "Discarded"]);
+
+    assert_eq!(undo(world, "mistake", "found", &["--search", &orders[0].text()]).await, 1);
+    assert_eq!(story_of(world, "m-0").await, ["Failed", "Discarded", "Restored"]);
+    let restore = ["restore", export.path().to_str().unwrap(), "orders", "-n", &world.namespace];
+    assert_eq!(run(&restore, &[]).await.0, 0);
+    assert_eq!(undo(world, "mistake", "rest", &[]).await, 1);
+
+    assert_eq!(scene.dead_letters().await, numbered("order", 3));
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn search_of_an_undo_on_kafka_reads_the_discarded_records() {
+    let mut scene = KafkaScene::new("undo-kafka-search").await;
+    scene.fail("order", 3).await;
+    scene.start(json!({"replayPolicy": {"preset": "OnCall"}})).await;
+    discard_three(&scene.world).await;
+    assert_eq!(undo(&scene.world, "mistake", "found", &["--search", &numbered("order", 3)[1]]).await, 1);
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn original_on_sqs_is_selected_and_recorded_by_the_id_of_its_dead_letter() {
+    let mut scene = SqsScene::new("undo-sqs-id").await;
+    let ids = scene.fail(sqs::QUEUE, &numbered("order", 3)).await;
+    scene.create_originals_queue().await;
+    scene.start(json!({})).await;
+    discard_three(&scene.world).await;
+
+    assert_eq!(undo(&scene.world, "mistake", "one", &["--message-id", &ids[1]]).await, 1);
+
+    let (_, records, _) = run(&["audit", "one", "-n", &scene.world.namespace], &[]).await;
+    assert_eq!(serde_json::from_str::<Value>(&records).unwrap()["messageId"], ids[1]);
+    assert_eq!(scene.take(sqs::DLQ).await, numbered("order", 3)[1..2]);
     scene.world.leave().await;
 }
 

@@ -10,7 +10,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::rewrite::header::KEPT_FOR;
-use crate::message::Properties;
+use crate::message::broker::SOURCE_ID;
+use crate::message::{HeaderValue, Properties};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeptOperation {
@@ -74,6 +75,15 @@ impl KeptFor {
     pub fn write(&self, properties: &mut Properties) {
         let json = serde_json::to_string(self).unwrap_or_default();
         properties.headers.get_or_insert_default().insert(KEPT_FOR.to_owned(), json.as_str().into());
+    }
+}
+
+/// Gives a kept original the id of its dead letter, on a broker that has given the copy a new one.
+pub fn adopt_source_id(properties: &mut Properties) {
+    if properties.header(KEPT_FOR).is_some()
+        && let Some(id) = properties.header(SOURCE_ID).and_then(HeaderValue::as_text)
+    {
+        properties.message_id = Some(id.to_owned());
     }
 }
 

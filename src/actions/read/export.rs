@@ -8,10 +8,10 @@ use k8s_openapi::jiff::Timestamp;
 use parking_lot::Mutex;
 use redrive_brokers::interface::{Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
 use redrive_dead_letter::cause::{Cause, CauseVariant};
-use redrive_dead_letter::framework;
 use redrive_dead_letter::message::Message;
 use redrive_dead_letter::message::fingerprint::Fingerprint;
 use redrive_dead_letter::words::BrokerWords;
+use redrive_dead_letter::{framework, kept};
 use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
 use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
 use redrive_replay::inspection::search::{SearchGaps, TextSearch};
@@ -213,6 +213,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
         // The selection sees the message as a replay does; the export keeps all its headers.
         let mut selected = message.clone();
         self.selection.queues().remove_foreign_headers(&mut selected);
+        kept::adopt_source_id(&mut selected.properties);
         if self.queue.withholds(&selected) {
             return;
         }

@@ -1,7 +1,7 @@
 //! Finds the originals that an undo must leave, because their message would then exist twice.
 //!
 //! A replayed message can fail again, and a later replay or discard can take it. A worker that is killed can keep an
-//! original twice, or keep one of a message that never moves.
+//! original twice, or keep one of a message that never moves. A user can restore a message from an export.
 
 use redrive_dead_letter::message::death::first_queue;
 use std::collections::{HashMap, HashSet};
@@ -23,6 +23,7 @@ struct UndoCandidate {
     of_return: [Option<MessageLink>; 2],
     /// Matches any message.
     identity: Option<MessageLink>,
+    content: MessageLink,
 }
 
 pub struct UndoExclusions {
@@ -32,6 +33,8 @@ pub struct UndoExclusions {
     returns: HashSet<MessageLink>,
     /// The last time at which each message was a dead letter. It is the maximum for those that still are.
     last_seen: HashMap<MessageLink, u64>,
+    /// By content, when each message without a lasting id was restored from a file.
+    restores: HashMap<MessageLink, Vec<u64>>,
 }
 
 impl UndoExclusions {
@@ -41,6 +44,7 @@ impl UndoExclusions {
             candidates: Vec::new(),
             returns: HashSet::new(),
             last_seen: HashMap::new(),
+            restores: HashMap::new(),
         }
     }
 
@@ -59,6 +63,7 @@ impl UndoExclusions {
             kept: kept_time(message),
             of_return: return_links(message),
             identity: identity(message),
+            content: content_link(message),
         });
     }
 
@@ -79,6 +84,10 @@ impl UndoExclusions {
         if let Some(identity) = identity(message) {
             let last = self.last_seen.entry(identity).or_default();
             *last = seen.max(*last);
+        } else if message.properties.header(header::RESTORED_FROM).is_some()
+            && let Some(time) = message.properties.header(header::RESTORED_AT).and_then(read_integer)
+        {
+            self.restores.entry(content_link(message)).or_default().push(time);
         }
     }
 
@@ -87,11 +96,17 @@ impl UndoExclusions {
     }
 
     /// The fingerprints of the originals to leave.
-    pub fn into_excluded(self) -> HashSet<Fingerprint> {
+    pub fn into_excluded(mut self) -> HashSet<Fingerprint> {
         let mut first_copies = HashMap::new();
+        // Each restored message stands for one original, because messages can be identical.
+        let mut take_restore = |original: &UndoCandidate| {
+            let times = self.restores.get_mut(&original.content)?;
+            Some(times.swap_remove(times.iter().position(|time| *time >= original.kept)?))
+        };
         let is_excluded = |original: &&UndoCandidate| {
             let has_returned = original.of_return.iter().flatten().any(|link| self.returns.contains(link));
             has_returned
+                || take_restore(original).is_some()
                 || original.identity.is_some_and(|identity| {
                     let first = *first_copies.entry(identity).or_insert(original.fingerprint);
                     first != original.fingerprint || self.last_seen.get(&identity) > Some(&original.kept)
@@ -199,5 +214,13 @@ mod tests {
     fn equal_messages_without_an_id_all_return() {
         let twins = ["100", "200"].map(|time| original(None, "shop/fix", time));
         assert_eq!(count_excluded(&twins, &[message(None, &[])]), 0);
+    }
+
+    #[test]
+    fn each_later_restore_from_a_file_keeps_one_original_without_an_id() {
+        let twins = ["100", "101"].map(|time| original(None, "shop/fix", time));
+        let restored = |time| [message(None, &[(header::RESTORED_FROM, "b"), (header::RESTORED_AT, time)])];
+        assert_eq!(count_excluded(&twins, &restored("200")), 1);
+        assert_eq!(count_excluded(&twins, &restored("50")), 0);
     }
 }

@@ -639,6 +639,7 @@ impl MessageClassifier for ReplayClassifier {
 
     fn prepare(&self, message: &mut Message) {
         envelope::expose_replay_headers(message);
+        kept::adopt_source_id(&mut message.properties);
         self.queues().remove_foreign_headers(message);
     }
 

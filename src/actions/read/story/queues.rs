@@ -1,5 +1,6 @@
 //! The places on the broker: the records that a ledger hides, and the other queues of a pipeline.
 
+use redrive_dead_letter::kept;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -44,6 +45,7 @@ impl MessageVisitor for CopyVisitor {
     fn visit(&mut self, mut message: Message) {
         let fingerprint = Fingerprint::of(&message);
         self.queue.queues.remove_foreign_headers(&mut message);
+        kept::adopt_source_id(&mut message.properties);
         let name = self.queue.name.clone();
         let place = match &self.content {
             QueueContent::Settled => CopyPlace::Settled,

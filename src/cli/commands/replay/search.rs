@@ -1,7 +1,11 @@
 //! `redrive replay --search`: finds the messages in this process, and selects them by fingerprint. The search text can
 //! be personal data, so it is stored in neither a DlqReplay nor an audit record.
 
-use redrive_brokers::interface::ScanError;
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use redrive_brokers::interface::{Broker, ScanError};
+use redrive_dead_letter::rewrite::header::SET_ASIDE_BY;
 use redrive_dead_letter::words::BrokerWords;
 use redrive_replay::inspection::export::ExportedMessage;
 use redrive_resources::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, PolicyNeed, Selection};
@@ -50,7 +54,10 @@ pub(super) async fn run(
     let cluster = arguments.cluster.connect().await?;
     let pipeline = get_pipeline(&cluster, &manifest.spec.pipeline_ref.name).await?;
     let queue = ReadableQueue::of_pipeline(&cluster, &pipeline, &manifest.spec.from()).await;
-    let queue = queue.map_err(ReplaySearchError::Queue)?;
+    let mut queue = queue.map_err(ReplaySearchError::Queue)?;
+    if manifest.spec.undone_replay().is_some() && !pipeline.spec.broker.capabilities().has_ledger {
+        queue.name = pipeline.spec.originals_queue().unwrap_or(queue.name);
+    }
     let broker = arguments.broker.reach_with(&cluster, &pipeline, &pipeline.spec.broker_for_replays()).await;
     let broker = broker.map_err(ReplaySearchError::Credentials)?;
     let chosen = ChosenQueue::prepare(queue, broker, Some(pipeline), false).await?;
@@ -79,9 +86,10 @@ pub(super) async fn select_matches(
     let Some(search) = arguments.select.to_search() else { return Ok(spec) };
     let key_advice = chosen.queue.key_advice(&search);
     let select = spec.select.clone().unwrap_or_default();
+    let (searched, client) = narrow_to_originals(&spec, select.clone(), chosen);
     let scan =
-        MessageExport::new(&chosen.queue, &select, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));
-    let summary = scan.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
+        MessageExport::new(&chosen.queue, &searched, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));
+    let summary = scan.run(scan_limit(&select), &*client, &chosen.stop).await;
     if matches!(summary, Err(ScanError::Unsafe(_))) {
         suggest_settings(arguments, &spec, chosen, true);
     }
@@ -98,6 +106,23 @@ pub(super) async fn select_matches(
     let fingerprints = fingerprints(&summary, words)?;
     eprintln!("--search selects {} of {} {}", summary.exported, summary.read, words.messages);
     Ok(DlqReplaySpec { select: Some(Selection { fingerprints, ..select }), ..spec })
+}
+
+/// The selection and the client of a search. That of an undo sees only the originals of the undone replay.
+fn narrow_to_originals(
+    spec: &DlqReplaySpec,
+    mut select: Selection,
+    chosen: &ChosenQueue,
+) -> (Selection, Arc<dyn Broker>) {
+    let Some((name, pipeline)) = spec.undone_replay().zip(chosen.pipeline.as_ref()) else {
+        return (select, chosen.broker.client());
+    };
+    let replay = format!("{}/{name}", pipeline.namespace().unwrap_or_default());
+    let client = chosen.broker.endpoint.client_for(Some(&replay), chosen.broker.guard.clone());
+    if !chosen.capabilities().has_ledger {
+        select.headers.insert(SET_ASIDE_BY.to_owned(), replay);
+    }
+    (select, client)
 }
 
 /// Prints one patch for the parts that the search could not read, and for the replay that would follow.

@@ -127,7 +127,9 @@ fn brief_overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilit
         false => String::new(),
     };
     row(&mut out, "Selected", &format!("{} of {}{limit}", number(plan.matching), number(plan.in_queue)));
-    row(&mut out, "Reaches", &text::routes(plan, capabilities.words));
+    if replay.spec.undone_replay().is_none() {
+        row(&mut out, "Reaches", &text::routes(plan, capabilities.words));
+    }
     text::duration_row(&mut out, replay, plan, capabilities);
     out
 }

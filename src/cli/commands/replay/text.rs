@@ -211,7 +211,7 @@ pub(super) fn overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capa
     let operation = replay.spec.operation();
     let mut out = format!("{}\n{}", head(replay, capabilities), planned_counts(replay, plan, capabilities));
     duration_row(&mut out, replay, plan, capabilities);
-    if operation != ReplayOperation::Discard {
+    if !matches!(operation, ReplayOperation::Discard | ReplayOperation::Undo) {
         row(&mut out, "Reaches", &routes(plan, capabilities.words));
     }
     for (index, statement) in replay.spec.edit().into_iter().flat_map(describe_edit).enumerate() {

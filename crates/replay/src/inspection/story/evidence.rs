@@ -55,7 +55,7 @@ pub struct StoryEvidence {
 impl StoryEvidence {
     pub fn new(broker: Capabilities) -> Self {
         Self {
-            has_lasting_ids: matches!(broker.kind, BrokerKind::RabbitMq | BrokerKind::Sqs),
+            has_lasting_ids: broker.kind != BrokerKind::Kafka,
             copies: Vec::new(),
             candidates: Vec::new(),
             moves: Vec::new(),

@@ -188,6 +188,11 @@ spec:
               cancel:
                 description: Stop the replay permanently. Default false.
                 type: boolean
+              cancelReason:
+                description: Why the replay is cancelled, or its request rejected. Set it together with cancel.
+                maxLength: 512
+                minLength: 1
+                type: string
               deadline:
                 description: 'The maximum duration, counted from the first message. Default: twice the expected duration of the plan, rounded up to whole hours.'
                 format: duration
@@ -920,6 +925,10 @@ spec:
               rule: '!has(self.approval) || !has(self.approval.approverAccount) || !has(self.requesterAccount) || self.approval.approverAccount.issuer != self.requesterAccount.issuer || self.approval.approverAccount.subject != self.requesterAccount.subject'
             - message: 'a cancelled replay never runs again: create a new DlqReplay'
               rule: '!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)'
+            - message: 'cancelReason explains a cancellation: set cancel too, or leave it out'
+              rule: '!has(self.cancelReason) || (has(self.cancel) && self.cancel)'
+            - message: the replay is already cancelled, and its cancelReason never changes
+              rule: '!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancelReason) ? has(oldSelf.cancelReason) && self.cancelReason == oldSelf.cancelReason : !has(oldSelf.cancelReason))'
             - message: 'from and to are the same queue: choose another target'
               rule: '!(has(self.from) && has(self.to)) || !(has(self.from.parkingLot) && has(self.to.parkingLot))'
             - message: 'from and to are the same queue: choose another target'

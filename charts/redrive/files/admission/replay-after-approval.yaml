@@ -92,6 +92,13 @@ spec:
       messageExpression: >-
         'an approved replay may only become more restrictive: ' + variables.loosened.join(', ')
         + '; for anything else set cancel, and create a new DlqReplay'
+    # This rule adds no variable, because earlier operators accept only their own variables.
+    - expression: >-
+        duration(string(object.spec.?guard.?waitForReturns.orValue(dyn('1s'))))
+        >= duration(string(oldObject.spec.?guard.?waitForReturns.orValue(dyn('1s'))))
+      message: >-
+        an approved replay may only become more restrictive: spec.guard.waitForReturns can't be shortened; for anything
+        else set cancel, and create a new DlqReplay
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -9,10 +9,20 @@
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: redrive-viewer
+  name: redrive-pipeline-viewer
   labels:
-    # None of these resources contains confidential data: credentials are in Secrets, and message bodies are not stored.
+    # These resources contain no values from messages. The selectors and the edit of a replay do, as do audit records.
     rbac.authorization.k8s.io/aggregate-to-view: "true"
+rules:
+  - apiGroups: [redrive.dev]
+    resources: [retrypipelines, replayhistories]
+    verbs: [get, list, watch]
+---
+# Also reads replays and their audit records.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-viewer
 rules:
   - apiGroups: [redrive.dev]
     resources: [retrypipelines, dlqreplays]

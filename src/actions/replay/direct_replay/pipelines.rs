@@ -3,7 +3,7 @@
 use redrive_brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
 use redrive_dead_letter::message::broker::BrokerKind;
 use redrive_dead_letter::words::BrokerWords;
-use redrive_resources::{DlqReplaySpec, ReplayOperation, ReplayTo};
+use redrive_resources::{DlqReplaySpec, ReplayTo};
 use redrive_topology::formatting::shell_word;
 
 use super::DirectReplayError;
@@ -51,12 +51,6 @@ impl PipelineRefusal {
         let mut explanation = RefusalExplanation::from(format!("{reason} {advice}"));
         if let Some(flags) = flags {
             explanation.push_command(format!("{command}{flags}"));
-        }
-        if spec.operation() == ReplayOperation::Discard {
-            explanation.push_prose(&format!(
-                "A pipeline's discard writes no archive: save the {} with `redrive export` first.",
-                words.messages
-            ));
         }
         explanation.push_prose(if_deleted);
         explanation

@@ -1,4 +1,4 @@
-# After the approval, the pace and the replay guard can only become stricter.
+# After the approval, the pace and the replay guard can only become stricter. A replay that has ended gets no approval.
 #
 # The approver has approved a plan with its pace and replay guard. A user who may edit the replay can still slow it
 # down, but can't loosen these limits. The policy also checks the request that adds the approval, because the plan
@@ -92,13 +92,15 @@ spec:
       messageExpression: >-
         'an approved replay may only become more restrictive: ' + variables.loosened.join(', ')
         + '; for anything else set cancel, and create a new DlqReplay'
-    # This rule adds no variable, because earlier operators accept only their own variables.
+    # These rules add no variable, because earlier operators accept only their own variables.
     - expression: >-
         duration(string(object.spec.?guard.?waitForReturns.orValue(dyn('1s'))))
         >= duration(string(oldObject.spec.?guard.?waitForReturns.orValue(dyn('1s'))))
       message: >-
         an approved replay may only become more restrictive: spec.guard.waitForReturns can't be shortened; for anything
         else set cancel, and create a new DlqReplay
+    - expression: has(oldObject.spec.approval) || !oldObject.?status.?summary.hasValue()
+      message: "this replay has ended, and accepts no approval: create a new DlqReplay"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

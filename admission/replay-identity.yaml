@@ -78,8 +78,6 @@ spec:
         request.operation != 'UPDATE' || !has(oldObject.spec.approval)
         || has(object.spec.approval) && object.spec.approval == oldObject.spec.approval
       message: "an approval never changes once set: set cancel, and create a new DlqReplay"
-    - expression: "!variables.isApproved || !oldObject.?status.?summary.hasValue()"
-      message: "this replay has ended, and accepts no approval: create a new DlqReplay"
     # The operator requires the remaining rules only if the variable caller accepts names from the team console.
     - expression: >-
         request.userInfo.username != 'redrive:console'

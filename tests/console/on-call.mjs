@@ -141,18 +141,19 @@ export async function onCall(requesterAddress, approverAddress, triggerPort) {
 export async function refusals(address) {
   const page = await open(address);
   await link(page, /^orders$/).click();
-  await see(page, "Jobs that this pipeline forbids: search bodies, export whole messages, edit, set aside, discard");
+  await see(page, "Jobs that this pipeline forbids: search bodies, export whole messages, edit");
   const pipeline = page.url();
-  for (const [action, notice] of [["Edit…", "#refusal"], ["Discard…", "#forbidden-jobs"]]) {
-    await link(page, action).click();
-    await see(page, "The pipeline orders does not allow this");
-    await page.locator("#forbidden-jobs summary").click();
-    await check(page, "refusal");
-    execSync(await page.locator(`${notice} .command code`).innerText());
+  await link(page, "Edit…").click();
+  await see(page, "The pipeline orders does not allow this");
+  await page.locator("#forbidden-jobs summary").click();
+  await check(page, "refusal");
+  const patches = ["#refusal", "#forbidden-jobs"].map((notice) => page.locator(`${notice} .command code`).innerText());
+  for (const patch of await Promise.all(patches)) {
+    execSync(patch);
     await page.goto(pipeline);
-    await link(page, action).click();
+    await link(page, "Edit…").click();
     await button(page, "Make the plan").waitFor();
-    await page.goto(pipeline);
   }
+  await page.goto(pipeline);
   assert.equal(await page.locator("#forbidden-jobs").count(), 0);
 }

@@ -261,7 +261,7 @@ async function operations(address) {
   await figure("Failed again").filter(afterTest).waitFor();
 
   await page.goto(page.url().replace("broken", "cleanup"));
-  await see(page, "This discard will delete 3 messages permanently");
+  await see(page, /This discard will delete 3 messages\. An undo brings them back/);
   await check(page, "discard");
   await button(page, "Approve this plan: delete 3 messages").click();
   await button(page, "Start: delete 3 messages").click();

@@ -212,7 +212,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
         div.heading { h1 { "History" } div.actions { a.button href="/history.csv" { "CSV" } a.button href="/history.json" { "JSON" } } }
         section.card #history data-live {
             @if rows.is_empty() { p.empty { "There are no replays yet. Open a dead-letter queue, and replay one of its causes." } } @else { table {
-                thead { tr { th { "Replay" } th.wide { "When" } th.wide { "Who" } th.wide { "Why" } th.number { "Messages" } th { "Result" } th {} } }
+                thead { tr { th { "Replay" } th.wide { "When" } th.wide { "Who" } th.wide { "Why" } th.number { "Messages" } th { "Result" } th { "Action" } } }
                 tbody { @for row in rows.iter().take(MAX_SHOWN) { tr {
                     td {
                         @if row.deleted { (row.name) } @else { a.row href={ "/replays/" (row.namespace) "/" (row.name) } { (row.name) } }

@@ -22,6 +22,17 @@ async function saveInParallel(page) {
   assert.deepEqual(saved, [200, 200, 200, 200]);
 }
 
+/** An old text in a form for the new note would replace that note unseen. */
+async function backShowsTheNewNote(page, form) {
+  await page.goto(form);
+  await page.locator("[name=owner]").fill("an old draft");
+  await link(page, "History").click();
+  await page.waitForURL("**/history");
+  await page.goBack();
+  assert.equal(await page.locator("[name=owner]").inputValue(), "bob");
+  await link(page, "Cancel").click();
+}
+
 export async function notes(writerAddress, viewerAddress) {
   const page = await open(writerAddress);
   await link(page, /^orders$/).click();
@@ -31,7 +42,8 @@ export async function notes(writerAddress, viewerAddress) {
   await link(page, "Add a note").click();
   await button(page, "Save").waitFor();
   const colleague = await page.context().newPage();
-  await colleague.goto(page.url());
+  const form = page.url();
+  await colleague.goto(form);
   await save(colleague, "ann", "Waiting for the fix");
   await see(colleague, "Owner ann");
   await colleague.close();
@@ -43,6 +55,7 @@ export async function notes(writerAddress, viewerAddress) {
   await check(page, "note-conflict");
   await button(page, "Save").click();
   await see(page, "Owner bob");
+  await backShowsTheNewNote(page, form);
 
   const viewer = await open(viewerAddress);
   await viewer.goto(new URL(new URL(page.url()).pathname, viewerAddress).href);

@@ -134,7 +134,8 @@ impl<'a> NotePage<'a> {
         let title = format!("Note on {}", if form.summary.is_empty() { self.id } else { &form.summary });
         let content = html! {
             div { h1 { (title) } p.lead { (subject(self.id)) } }
-            form.card.form method="post" {
+            // After Back, a browser would restore the old text next to a new `seen`.
+            form.card.form method="post" autocomplete="off" {
                 @if let Some(error) = error { p.notice.bad role="alert" {
                     b { @if form.remove { "Removing" } @else { "Saving" } " has failed: " } (error) ". "
                     a href={ (self.queue_address) "#notes" } target="_blank" { "Open all notes in a new tab" }

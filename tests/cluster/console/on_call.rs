@@ -22,7 +22,7 @@ use crate::support::eventually;
 use crate::support::replays::{DLQ, SOURCE, moved};
 use crate::support::world::World;
 
-const PARKING_LOT: &str = "orders.queue.dlq.parking";
+const ORIGINALS: &str = "orders.queue.redrive.originals";
 const OUTAGE: Range<u64> = 1_000..1_060;
 const TYPO: Range<u64> = 2_000..2_200;
 const RESTORED: Range<u64> = 3_000..3_003;
@@ -206,10 +206,12 @@ async fn assert_exact_moves(world: &World, wire: &Wire, published: &[u64], handl
     assert_eq!(sorted(handled), sorted(replayed.iter().copied().map(order).map(corrected)));
     let stayed =
         published.iter().copied().filter(|number| !replayed.contains(number) && !DISCARDED.contains(number));
-    for (queue, expected) in [(DLQ, sorted(stayed.map(order))), (PARKING_LOT, sorted(TYPO.map(order)))] {
-        world.until_messages(&[(queue, expected.len() as u64)]).await;
-        assert_eq!(sorted(wire.drain(queue).await.iter().map(read_order)), expected, "{queue}");
-    }
+    let stayed = sorted(stayed.map(order));
+    world.until_messages(&[(DLQ, stayed.len() as u64)]).await;
+    assert_eq!(sorted(wire.drain(DLQ).await.iter().map(read_order)), stayed);
+    let originals = wire.drain(ORIGINALS).await;
+    let edited = originals.iter().map(read_order).filter(|order| TYPO.contains(&order.0));
+    assert_eq!(sorted(edited), sorted(TYPO.map(order)));
     world.until_messages(&[("emails.dead", 900), (SOURCE, 0)]).await;
 }
 

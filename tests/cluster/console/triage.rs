@@ -12,7 +12,7 @@ use crate::support::amqp::{Wire, header};
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::world::World;
 
-const PARKING_LOT: &str = "orders.queue.dlq.parking";
+const ORIGINALS: &str = "orders.queue.redrive.originals";
 
 /// The body, and the headers `tenant` and `debug`.
 type OrderContent = (String, [Option<String>; 2]);
@@ -71,7 +71,7 @@ async fn search_discard_and_edit_change_exactly_the_chosen_messages() {
         "allowBody": true, "allowEdit": true, "allowedTargets": ["WorkQueue", "Discard"],
         "visibleHeaders": ["app-version", "tenant"], "traceUrl": "https://traces.example.com/{traceId}",
     });
-    let spec = json!({"retry": {"mode": "None", "delays": null}, "deadLetter": {"parkingLot": true}, "replayPolicy": policy});
+    let spec = json!({"retry": {"mode": "None", "delays": null}, "replayPolicy": policy});
     world.create_ready("orders", spec).await;
     let wire = Wire::open(&world).await;
     for order in 4700..4722 {
@@ -93,10 +93,10 @@ async fn search_discard_and_edit_change_exactly_the_chosen_messages() {
     let patched = [4715, 4717, 4718, 4719, 4720, 4721];
     wanted.extend(patched.map(|order| (body(order, "CHF"), original(order).1)));
     assert_eq!(sorted_contents(&delivered), wanted);
-    world.until_messages(&[(DLQ, 11), (PARKING_LOT, 7), (SOURCE, 0)]).await;
+    world.until_messages(&[(DLQ, 11), (ORIGINALS, 11), (SOURCE, 0)]).await;
     let untouched = [4700, 4702, 4704, 4706, 4707, 4708, 4709, 4710, 4713, 4714, 4716];
     assert_eq!(sorted_contents(&wire.drain(DLQ).await), untouched.map(original));
-    let edited = [4712].into_iter().chain(patched);
-    assert_eq!(sorted_contents(&wire.drain(PARKING_LOT).await), Vec::from_iter(edited.map(original)));
+    let moved = [4701, 4703, 4705, 4711, 4712].into_iter().chain(patched);
+    assert_eq!(sorted_contents(&wire.drain(ORIGINALS).await), Vec::from_iter(moved.map(original)));
     world.leave().await;
 }

@@ -153,21 +153,16 @@ pub(crate) async fn until_nothing_is_left(world: &World) {
 }
 
 #[tokio::test]
-async fn worker_in_a_pod_edits_and_a_replay_of_the_parking_lot_leaves_the_original() {
+async fn worker_in_a_pod_edits_and_keeps_the_original() {
     let world = with_pods("rj-edit").await;
-    world
-        .edit("orders", json!({"deadLetter": {"parkingLot": true}, "replayPolicy": {"allowEdit": true}}))
-        .await;
+    world.edit("orders", json!({"replayPolicy": {"allowEdit": true}})).await;
     world.ready("orders").await;
     world.bury("m", json!({})).await;
     world.replay("r", json!({"to": {"edited": {"setHeaders": [{"name": "tenant", "value": "acme"}]}}})).await;
     world.until_phase("r", "Completed").await;
-    world.replay("all", json!({"from": {"parkingLot": {}}})).await;
-    let ended = world.until_replay("all", "the end", |replay| replay.summary().is_some()).await;
-    let result = text_of(&ended, "Succeeded");
-    assert!(result.contains("x-redrive-superseded=true"), "{result}");
     let amqp = Wire::open(&world).await;
-    for (queue, tenant) in [(SOURCE, Some("acme".to_owned())), (&format!("{DLQ}.parking"), None)] {
+    for (queue, tenant) in [(SOURCE, Some("acme".to_owned())), (&format!("{SOURCE}.redrive.originals"), None)]
+    {
         assert_eq!(Vec::from_iter(amqp.drain(queue).await.iter().map(|one| header(one, "tenant"))), [tenant]);
     }
     amqp.close().await;

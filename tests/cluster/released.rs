@@ -418,7 +418,7 @@ async fn exact_plan_of_8379fc7_starts_with_its_edit_and_leaves_later_messages() 
     world.edit_replay("edited", json!({"suspend": false})).await;
     let replay = world.until_phase("edited", "Completed").await;
     assert_kept(&planned["status"]["plan"], &json!(replay.status.unwrap().plan), "", &[]);
-    world.until_messages(&[(SOURCE, 3), (DLQ, 1), ("orders.queue.dlq.parking", 3)]).await;
+    world.until_messages(&[(SOURCE, 3), (DLQ, 1), ("orders.queue.redrive.originals", 3)]).await;
     assert!(wire.drain(SOURCE).await.iter().all(|message| message.data == br#"{"tenant":"new"}"#));
     world.leave().await;
 }

@@ -76,7 +76,8 @@ fn needs_originals_check(facts: &ReplayFacts<'_>, pipeline: &RetryPipeline, plan
     let spec = &facts.replay.spec;
     let is_checked = facts.planning.is_fresh && facts.replay.finding(FindingCode::OriginalsKept).is_some();
     let is_due = !spec.dry_run && !spec.suspend && !matches!(facts.turn, Turn::Taken { .. });
-    plan.facts().originals.as_ref().is_some_and(|originals| originals.is_required)
+    // The plan of an earlier version can lack the place, which the check then declares.
+    plan.facts().originals.as_ref().is_none_or(|originals| originals.is_required)
         && is_due
         && !is_checked
         && matches!(approval::state(facts, pipeline, plan), ApprovalState::Given(_))

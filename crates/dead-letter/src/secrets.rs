@@ -22,7 +22,7 @@ const SECRETS: [&str; 15] = [
     // The connection strings of Go's driver for MySQL, and of Oracle.
     r"\w:([^\s:]+)@(?:tcp|unix)\(",
     r"oracle:\w+:[^\s/@]+/(\S+)@",
-    r#"authorization\\?["']?[ \t]*[:=]>?[ \t]*\\?["']?(?:basic|bearer|token|apikey|negotiate|ntlm) +([^\s"'\\]+)"#,
+    r#"authorization\\?["']?[ \t]*[:=]>?[ \t]*\\?["']?(?:basic|bearer|token|(?-i:[A-Z])[a-z-]{2,11}) +([^\s"'\\]+)"#,
     r#"{name}(?:[ \t]*[:=]|\\?["'][ \t]*[:=]>?)[ \t]*\\?"((?:[^"\\\n]|\\[^"\n])+)"#,
     r#"{name}(?:[ \t]*[:=]|["'][ \t]*[:=]>?)[ \t]*'([^'\n]+)"#,
     // A value in a connection string can have spaces, and between braces also semicolons.
@@ -32,9 +32,9 @@ const SECRETS: [&str; 15] = [
     r#"{name}[ \t]*=[ \t]*([^\s;&"'=][^\s;&"']*)"#,
     r#"{name}:[ \t]*(?<after_colon>[^\s"':,;{}\[\]()<>][^\s"',;})]*)"#,
     // A word in lower case, as in "Bearer authentication failed", is no token.
-    r"\b(?:bearer|basic|negotiate) +((?-i)[a-zA-Z][a-z]*\.?[A-Z0-9_~+/=-][\w.~+/=-]{3,}|[0-9_~+/-][\w.~+/=-]{5,}|[a-z]{20,})",
+    r"(?-u:\b)(?:bearer|basic|negotiate) +((?-i)[a-zA-Z][a-z]*\.?[A-Z0-9_~+/=-][\w.~+/=-]{3,}|[0-9_~+/-][\w.~+/=-]{5,}|[a-z]{20,})",
     // A JSON Web Token.
-    r"\b((?-i)eyJ[\w-]{8,}\.[\w-]+\.[\w-]*)",
+    r"(?-u:\b)((?-i)eyJ[\w-]{8,}\.[\w-]+\.[\w-]*)",
     r#"\?(?<query>[\w.%\[\]-]+=[^\s"'<>#]*)"#,
 ];
 
@@ -121,6 +121,7 @@ mod tests {
     #[case("AccountName=shop;AccountKey=YWJj==;Endpoint=x", "AccountName=shop;AccountKey=***;Endpoint=x")]
     #[case("401 with Authorization: Basic c2hvcDpIdW50ZXIy", "401 with Authorization: Basic ***")]
     #[case(r#"{"Authorization": "Token abc"}"#, r#"{"Authorization": "Token ***"}"#)]
+    #[case("Authorization: SharedKey shop:YWJj", "Authorization: SharedKey ***")]
     #[case("can't open shop:Hunter2@tcp(db:3306)/orders", "can't open shop:***@tcp(db:3306)/orders")]
     #[case("jdbc:oracle:thin:shop/Hunter2@db:1521/orders", "jdbc:oracle:thin:shop/***@db:1521/orders")]
     #[case("can't clone https://abc123@git.test/shop", "can't clone https://***@git.test/shop")]

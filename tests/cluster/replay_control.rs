@@ -162,7 +162,10 @@ async fn the_worker_owns_the_progress_and_nothing_else() {
     let managed = replay.metadata.managed_fields.clone().unwrap_or_default();
     let worker = managed.into_iter().find(|one| one.manager.as_deref() == Some("redrive-worker"));
     let worker = worker.expect("fields of the worker");
-    assert_eq!((worker.operation.as_deref(), worker.subresource.as_deref()), (Some("Apply"), Some("status")));
+    assert_eq!(
+        (worker.operation.as_deref(), worker.subresource.as_deref()),
+        (Some("Update"), Some("status"))
+    );
     let fields = serde_json::to_value(&worker.fields_v1).unwrap();
     let owned: Vec<&String> = fields["f:status"].as_object().unwrap().keys().collect();
     assert_eq!(owned, ["f:progress"]);
